@@ -36,7 +36,8 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]byte, *fields, *https
 		refused := httpserver.BodyTooLarge.Detail(fmt.Sprintf("At most %d bytes.", maxBody))
 		return nil, nil, &refused
 	case err != nil:
-		refused := httpserver.BodyMalformed.Detail("The body ended too early.")
+		httpserver.RetryAfter(w, time.Second)
+		refused := httpserver.BodyIncomplete.Problem()
 		return nil, nil, &refused
 	}
 	// Some clients send JSON with a byte order mark or in UTF-16.

@@ -19,8 +19,11 @@ import (
 	"github.com/pb33f/libopenapi-validator/config"
 	validation "github.com/pb33f/libopenapi-validator/errors"
 	"github.com/pb33f/libopenapi-validator/helpers"
+	"github.com/pb33f/libopenapi-validator/paths"
 	v3 "github.com/pb33f/libopenapi/datamodel/high/v3"
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/httpserver"
 )
 
 // described holds openapi.yaml and the validator that checks requests and responses
@@ -118,7 +121,28 @@ func (d described) check(r *http.Request, answer *recorded) error {
 		_, more := d.validator.ValidateHttpRequestSync(r)
 		wrong = append(wrong, more...)
 	}
+	if len(wrong) == 0 && r.Method != http.MethodHead && answer.Header().Get("Content-Type") == httpserver.ProblemType {
+		return d.checkProblem(r, answer)
+	}
 	return joined(wrong)
+}
+
+// checkProblem requires a problem to be among the examples of its response, because all problems share one schema.
+func (d described) checkProblem(r *http.Request, answer *recorded) error {
+	var got, want struct {
+		Type, Title, Code, Retry string
+		Status                   int
+	}
+	if err := json.Unmarshal(answer.body.Bytes(), &got); err != nil {
+		return err
+	}
+	item, _, _ := paths.FindPath(r, d.model, nil)
+	response := helpers.ExtractOperation(r, item).Responses.FindResponseByCode(answer.status)
+	example := response.Content.GetOrZero(httpserver.ProblemType).Examples.GetOrZero(got.Code)
+	if example == nil || example.Value.Decode(&want) != nil || got != want {
+		return fmt.Errorf("problem %+v is not among the examples", got)
+	}
+	return nil
 }
 
 // operation returns the operation in openapi.yaml that matches the request's path and method.
@@ -246,7 +270,7 @@ func TestResponsesMissingFromOpenAPIAreFound(t *testing.T) {
 		"not JSON":             {status: 200, body: "paid", wrong: "decode"},
 		"unlisted status code": {status: 418, body: order + "}", wrong: "418"},
 		"other content type":   {status: 200, contentType: "text/html", body: order + "}", wrong: "text/html"},
-		"type of another page": {status: 404, contentType: "application/problem+json", body: base + `gone",` + problem, wrong: "const"},
+		"type of another page": {status: 404, contentType: "application/problem+json", body: base + `gone",` + problem, wrong: "examples"},
 		"missing header":       {status: 200, header: http.Header{"X-Request-Id": nil}, body: order + "}", wrong: "X-Request-Id"},
 		"unlisted header":      {status: 200, header: http.Header{"X-Colour": {"red"}}, body: order + "}", wrong: "X-Colour"},
 	}

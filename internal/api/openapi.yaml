@@ -71,11 +71,12 @@ paths:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/key_in_progress'
-                  - $ref: '#/components/schemas/order_taken'
-                  - $ref: '#/components/schemas/order_busy'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                key_in_progress: { $ref: '#/components/examples/key_in_progress' }
+                order_taken: { $ref: '#/components/examples/order_taken' }
+                order_busy: { $ref: '#/components/examples/order_busy' }
+        '408': { $ref: '#/components/responses/Incomplete' }
         '413': { $ref: '#/components/responses/TooLarge' }
         '422': { $ref: '#/components/responses/KeyReused' }
         '500': { $ref: '#/components/responses/InternalError' }
@@ -163,10 +164,10 @@ paths:
             Cache-Control: { $ref: '#/components/headers/CacheControl' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/not_found'
-                  - $ref: '#/components/schemas/order_unknown'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                not_found: { $ref: '#/components/examples/not_found' }
+                order_unknown: { $ref: '#/components/examples/order_unknown' }
         '409':
           description: It is paid, so refund it instead; or others are at work on it.
           headers:
@@ -175,10 +176,10 @@ paths:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/order_paid'
-                  - $ref: '#/components/schemas/order_busy'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                order_paid: { $ref: '#/components/examples/order_paid' }
+                order_busy: { $ref: '#/components/examples/order_busy' }
         '500': { $ref: '#/components/responses/InternalError' }
         '503': { $ref: '#/components/responses/DatabaseAway' }
   /v1/orders/{id}/erase:
@@ -211,10 +212,10 @@ paths:
             Cache-Control: { $ref: '#/components/headers/CacheControl' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/not_found'
-                  - $ref: '#/components/schemas/order_unknown'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                not_found: { $ref: '#/components/examples/not_found' }
+                order_unknown: { $ref: '#/components/examples/order_unknown' }
         '409':
           description: A charge has no final status, so cancel the order or wait; or others are at work on it.
           headers:
@@ -223,10 +224,10 @@ paths:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/charge_in_progress'
-                  - $ref: '#/components/schemas/order_busy'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                charge_in_progress: { $ref: '#/components/examples/charge_in_progress' }
+                order_busy: { $ref: '#/components/examples/order_busy' }
         '500': { $ref: '#/components/responses/InternalError' }
         '503': { $ref: '#/components/responses/DatabaseAway' }
   /v1/orders/{id}:
@@ -306,10 +307,10 @@ paths:
             Idempotency-Replayed: { $ref: '#/components/headers/IdempotencyReplayed' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/charge_declined'
-                  - $ref: '#/components/schemas/buyer_required'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                charge_declined: { $ref: '#/components/examples/charge_declined' }
+                buyer_required: { $ref: '#/components/examples/buyer_required' }
         '409':
           description: The key is being worked on, or the order does not take this charge.
           headers:
@@ -318,16 +319,17 @@ paths:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/key_in_progress'
-                  - $ref: '#/components/schemas/order_taken'
-                  - $ref: '#/components/schemas/order_mismatch'
-                  - $ref: '#/components/schemas/order_paid'
-                  - $ref: '#/components/schemas/order_closed'
-                  - $ref: '#/components/schemas/out_of_stock'
-                  - $ref: '#/components/schemas/charge_in_progress'
-                  - $ref: '#/components/schemas/order_busy'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                key_in_progress: { $ref: '#/components/examples/key_in_progress' }
+                order_taken: { $ref: '#/components/examples/order_taken' }
+                order_mismatch: { $ref: '#/components/examples/order_mismatch' }
+                order_paid: { $ref: '#/components/examples/order_paid' }
+                order_closed: { $ref: '#/components/examples/order_closed' }
+                out_of_stock: { $ref: '#/components/examples/out_of_stock' }
+                charge_in_progress: { $ref: '#/components/examples/charge_in_progress' }
+                order_busy: { $ref: '#/components/examples/order_busy' }
+        '408': { $ref: '#/components/responses/Incomplete' }
         '413': { $ref: '#/components/responses/TooLarge' }
         '422': { $ref: '#/components/responses/KeyReused' }
         '500': { $ref: '#/components/responses/InternalError' }
@@ -375,7 +377,7 @@ paths:
       - name: id
         in: path
         required: true
-        description: A charge's number.
+        description: A charge's `charge_id`. To find a charge by its `number`, list the charges.
         schema: { type: string }
       - $ref: '#/components/parameters/RequestId'
     get:
@@ -445,10 +447,10 @@ paths:
             Idempotency-Replayed: { $ref: '#/components/headers/IdempotencyReplayed' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/refund_declined'
-                  - $ref: '#/components/schemas/refund_not_possible'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                refund_declined: { $ref: '#/components/examples/refund_declined' }
+                refund_not_possible: { $ref: '#/components/examples/refund_not_possible' }
         '404':
           description: The order to refund does not exist, or it is not yours.
           headers:
@@ -456,7 +458,9 @@ paths:
             Cache-Control: { $ref: '#/components/headers/CacheControl' }
           content:
             application/problem+json:
-              schema: { $ref: '#/components/schemas/order_unknown' }
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                order_unknown: { $ref: '#/components/examples/order_unknown' }
         '409':
           description: The key is being worked on, or the order does not take this refund.
           headers:
@@ -465,16 +469,17 @@ paths:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/key_in_progress'
-                  - $ref: '#/components/schemas/order_not_paid'
-                  - $ref: '#/components/schemas/refund_exceeds_capture'
-                  - $ref: '#/components/schemas/refund_mismatch'
-                  - $ref: '#/components/schemas/refund_exists'
-                  - $ref: '#/components/schemas/refund_in_progress'
-                  - $ref: '#/components/schemas/charge_disputed'
-                  - $ref: '#/components/schemas/order_busy'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                key_in_progress: { $ref: '#/components/examples/key_in_progress' }
+                order_not_paid: { $ref: '#/components/examples/order_not_paid' }
+                refund_exceeds_capture: { $ref: '#/components/examples/refund_exceeds_capture' }
+                refund_mismatch: { $ref: '#/components/examples/refund_mismatch' }
+                refund_exists: { $ref: '#/components/examples/refund_exists' }
+                refund_in_progress: { $ref: '#/components/examples/refund_in_progress' }
+                charge_disputed: { $ref: '#/components/examples/charge_disputed' }
+                order_busy: { $ref: '#/components/examples/order_busy' }
+        '408': { $ref: '#/components/responses/Incomplete' }
         '413': { $ref: '#/components/responses/TooLarge' }
         '422': { $ref: '#/components/responses/KeyReused' }
         '500': { $ref: '#/components/responses/InternalError' }
@@ -728,6 +733,7 @@ paths:
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/NotPermitted' }
         '409': { $ref: '#/components/responses/StockConflict' }
+        '408': { $ref: '#/components/responses/Incomplete' }
         '413': { $ref: '#/components/responses/TooLarge' }
         '422': { $ref: '#/components/responses/KeyReused' }
         '500': { $ref: '#/components/responses/InternalError' }
@@ -769,6 +775,7 @@ paths:
         '403': { $ref: '#/components/responses/NotPermitted' }
         '404': { $ref: '#/components/responses/SkuUnknown' }
         '409': { $ref: '#/components/responses/StockConflict' }
+        '408': { $ref: '#/components/responses/Incomplete' }
         '413': { $ref: '#/components/responses/TooLarge' }
         '422': { $ref: '#/components/responses/KeyReused' }
         '500': { $ref: '#/components/responses/InternalError' }
@@ -824,11 +831,12 @@ paths:
             Cache-Control: { $ref: '#/components/headers/CacheControl' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/notification_invalid'
-                  - $ref: '#/components/schemas/body_malformed'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                notification_invalid: { $ref: '#/components/examples/notification_invalid' }
+                body_malformed: { $ref: '#/components/examples/body_malformed' }
         '404': { $ref: '#/components/responses/NotFound' }
+        '408': { $ref: '#/components/responses/Incomplete' }
         '413': { $ref: '#/components/responses/TooLarge' }
         '500': { $ref: '#/components/responses/InternalError' }
         '503':
@@ -839,7 +847,9 @@ paths:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
             application/problem+json:
-              schema: { $ref: '#/components/schemas/notification_failed' }
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                notification_failed: { $ref: '#/components/examples/notification_failed' }
   /webhooks/{provider}/{merchant}:
     parameters:
       - name: provider
@@ -892,11 +902,12 @@ paths:
             Cache-Control: { $ref: '#/components/headers/CacheControl' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/notification_invalid'
-                  - $ref: '#/components/schemas/body_malformed'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                notification_invalid: { $ref: '#/components/examples/notification_invalid' }
+                body_malformed: { $ref: '#/components/examples/body_malformed' }
         '404': { $ref: '#/components/responses/NotFound' }
+        '408': { $ref: '#/components/responses/Incomplete' }
         '413': { $ref: '#/components/responses/TooLarge' }
         '500': { $ref: '#/components/responses/InternalError' }
         '503':
@@ -907,7 +918,9 @@ paths:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
             application/problem+json:
-              schema: { $ref: '#/components/schemas/notification_failed' }
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                notification_failed: { $ref: '#/components/examples/notification_failed' }
   /healthz:
     parameters:
       - $ref: '#/components/parameters/RequestId'
@@ -968,11 +981,11 @@ paths:
             Retry-After: { $ref: '#/components/headers/RetryAfter' }
           content:
             application/problem+json:
-              schema:
-                oneOf:
-                  - $ref: '#/components/schemas/database_unavailable'
-                  - $ref: '#/components/schemas/server_busy'
-                  - $ref: '#/components/schemas/stopping'
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                database_unavailable: { $ref: '#/components/examples/database_unavailable' }
+                server_busy: { $ref: '#/components/examples/server_busy' }
+                stopping: { $ref: '#/components/examples/stopping' }
     head:
       operationId: headReadiness
       summary: As GET, without the body
@@ -1031,6 +1044,28 @@ paths:
       security: []
       responses:
         '200': { $ref: '#/components/responses/Head' }
+webhooks:
+  event:
+    post:
+      operationId: receiveEvent
+      summary: A merchant webhook
+      description: |
+        payonce sends each event to your endpoint at least once. If the endpoint has a secret, the request is signed as
+        https://www.standardwebhooks.com describes. docs/webhooks.md says how to handle repeated and late events.
+      security: []
+      parameters:
+        - { name: Idempotency-Key, in: header, required: true, description: The event's ID., schema: { type: string } }
+        - { name: webhook-id, in: header, schema: { type: string } }
+        - { name: webhook-timestamp, in: header, description: Seconds since 1970., schema: { type: string } }
+        - { name: webhook-signature, in: header, schema: { type: string } }
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/Event' }
+      responses:
+        2XX: { description: The event is stored. Respond within 8 seconds. }
+        default: { description: payonce sends the event again. }
 components:
   securitySchemes:
     apiKey:
@@ -1107,13 +1142,13 @@ components:
         Cache-Control: { $ref: '#/components/headers/CacheControl' }
       content:
         application/problem+json:
-          schema:
-            oneOf:
-              - $ref: '#/components/schemas/idempotency_key_missing'
-              - $ref: '#/components/schemas/idempotency_key_repeated'
-              - $ref: '#/components/schemas/idempotency_key_invalid'
-              - $ref: '#/components/schemas/body_malformed'
-              - $ref: '#/components/schemas/field_invalid'
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            idempotency_key_missing: { $ref: '#/components/examples/idempotency_key_missing' }
+            idempotency_key_repeated: { $ref: '#/components/examples/idempotency_key_repeated' }
+            idempotency_key_invalid: { $ref: '#/components/examples/idempotency_key_invalid' }
+            body_malformed: { $ref: '#/components/examples/body_malformed' }
+            field_invalid: { $ref: '#/components/examples/field_invalid' }
     Unauthorized:
       description: No API key, or an unknown one. Rejected before the claim; the key is not used up.
       headers:
@@ -1124,7 +1159,9 @@ components:
           schema: { type: string }
       content:
         application/problem+json:
-          schema: { $ref: '#/components/schemas/unauthorized' }
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            unauthorized: { $ref: '#/components/examples/unauthorized' }
     NotPermitted:
       description: The API key may read, or read and charge, and no more; detail says which. Rejected before the claim; the key is not used up.
       headers:
@@ -1132,7 +1169,9 @@ components:
         Cache-Control: { $ref: '#/components/headers/CacheControl' }
       content:
         application/problem+json:
-          schema: { $ref: '#/components/schemas/not_permitted' }
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            not_permitted: { $ref: '#/components/examples/not_permitted' }
     NotFound:
       description: There is no such thing, or it is not yours.
       headers:
@@ -1140,7 +1179,9 @@ components:
         Cache-Control: { $ref: '#/components/headers/CacheControl' }
       content:
         application/problem+json:
-          schema: { $ref: '#/components/schemas/not_found' }
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            not_found: { $ref: '#/components/examples/not_found' }
     SkuUnknown:
       description: No stock has been set for this SKU.
       headers:
@@ -1148,7 +1189,9 @@ components:
         Cache-Control: { $ref: '#/components/headers/CacheControl' }
       content:
         application/problem+json:
-          schema: { $ref: '#/components/schemas/sku_unknown' }
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            sku_unknown: { $ref: '#/components/examples/sku_unknown' }
     StockConflict:
       description: The stock would be out of range, or the key is in use.
       headers:
@@ -1157,10 +1200,21 @@ components:
         Retry-After: { $ref: '#/components/headers/RetryAfter' }
       content:
         application/problem+json:
-          schema:
-            oneOf:
-              - $ref: '#/components/schemas/stock_out_of_range'
-              - $ref: '#/components/schemas/key_in_progress'
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            stock_out_of_range: { $ref: '#/components/examples/stock_out_of_range' }
+            key_in_progress: { $ref: '#/components/examples/key_in_progress' }
+    Incomplete:
+      description: The body was cut short or stalled. Retry with the same key.
+      headers:
+        X-Request-Id: { $ref: '#/components/headers/RequestId' }
+        Cache-Control: { $ref: '#/components/headers/CacheControl' }
+        Retry-After: { $ref: '#/components/headers/RetryAfter' }
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            body_incomplete: { $ref: '#/components/examples/body_incomplete' }
     TooLarge:
       description: The body is larger than the call takes. Rejected before the claim; the key is not used up.
       headers:
@@ -1168,7 +1222,9 @@ components:
         Cache-Control: { $ref: '#/components/headers/CacheControl' }
       content:
         application/problem+json:
-          schema: { $ref: '#/components/schemas/body_too_large' }
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            body_too_large: { $ref: '#/components/examples/body_too_large' }
     KeyReused:
       description: The key was used with another body, method or path. Wins over 409.
       headers:
@@ -1176,7 +1232,9 @@ components:
         Cache-Control: { $ref: '#/components/headers/CacheControl' }
       content:
         application/problem+json:
-          schema: { $ref: '#/components/schemas/key_reused' }
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            key_reused: { $ref: '#/components/examples/key_reused' }
     InternalError:
       description: Something failed on our side. The key is kept, so that the retry finds out what happened.
       headers:
@@ -1185,7 +1243,9 @@ components:
         Retry-After: { $ref: '#/components/headers/RetryAfter' }
       content:
         application/problem+json:
-          schema: { $ref: '#/components/schemas/internal_error' }
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            internal_error: { $ref: '#/components/examples/internal_error' }
     ProviderRejected:
       description: The provider would not take the request. No money moved and the key is free again.
       headers:
@@ -1194,7 +1254,9 @@ components:
         Retry-After: { $ref: '#/components/headers/RetryAfter' }
       content:
         application/problem+json:
-          schema: { $ref: '#/components/schemas/provider_rejected' }
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            provider_rejected: { $ref: '#/components/examples/provider_rejected' }
     DatabaseAway:
       description: Without the database nothing is begun.
       headers:
@@ -1203,10 +1265,10 @@ components:
         Retry-After: { $ref: '#/components/headers/RetryAfter' }
       content:
         application/problem+json:
-          schema:
-            oneOf:
-              - $ref: '#/components/schemas/database_unavailable'
-              - $ref: '#/components/schemas/server_busy'
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            database_unavailable: { $ref: '#/components/examples/database_unavailable' }
+            server_busy: { $ref: '#/components/examples/server_busy' }
     Unavailable:
       description: The database does not respond, or the provider could not be used. Retry with the same key.
       headers:
@@ -1215,12 +1277,12 @@ components:
         Retry-After: { $ref: '#/components/headers/RetryAfter' }
       content:
         application/problem+json:
-          schema:
-            oneOf:
-              - $ref: '#/components/schemas/provider_unavailable'
-              - $ref: '#/components/schemas/recovery_in_progress'
-              - $ref: '#/components/schemas/database_unavailable'
-              - $ref: '#/components/schemas/server_busy'
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            provider_unavailable: { $ref: '#/components/examples/provider_unavailable' }
+            recovery_in_progress: { $ref: '#/components/examples/recovery_in_progress' }
+            database_unavailable: { $ref: '#/components/examples/database_unavailable' }
+            server_busy: { $ref: '#/components/examples/server_busy' }
     OutcomeUnknown:
       description: In doubt. The money may have moved; the retry with the same key asks the provider before anything else.
       headers:
@@ -1229,7 +1291,9 @@ components:
         Retry-After: { $ref: '#/components/headers/RetryAfter' }
       content:
         application/problem+json:
-          schema: { $ref: '#/components/schemas/outcome_unknown' }
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            outcome_unknown: { $ref: '#/components/examples/outcome_unknown' }
     Head:
       description: The status and headers of GET.
   schemas:
@@ -1372,10 +1436,23 @@ components:
         setup_future_usage: { type: [string, 'null'], maxLength: 11, description: 'Stripe. off_session or on_session saves the payment method to the customer.' }
         off_session: { type: [boolean, 'null'], description: 'Stripe card. Charges the customer''s saved payment_method while the buyer is absent.' }
         receipt_email: { type: [string, 'null'], maxLength: 512, description: Stripe. Where the receipt is mailed to. }
-      additionalProperties:
-        description: The provider's further fields; docs/psp lists them.
-        type: [string, 'null']
-        maxLength: 1024
+        product_code: { type: [string, 'null'], maxLength: 64, description: Alipay. The product of your contract. }
+        operator_id: { type: [string, 'null'], maxLength: 28, description: Alipay. Your own code for the cashier. }
+        terminal_id: { type: [string, 'null'], maxLength: 32, description: Alipay. Your own code for the till. }
+        attach: { type: [string, 'null'], maxLength: 128, description: WeChat Pay. Your own text for its statements. }
+        goods_tag: { type: [string, 'null'], maxLength: 32, description: WeChat Pay. The tag of a promotion. }
+        device_id: { type: [string, 'null'], maxLength: 32, description: WeChat Pay. Your own code for the device. }
+        frontendReturnUrl: { type: [string, 'null'], maxLength: 1024, description: 2C2P. The same as return_url. }
+        locale: { type: [string, 'null'], maxLength: 10, description: 2C2P. The language of the payment page. }
+        shipping_name: { type: [string, 'null'], maxLength: 1024, description: Stripe. Part of the shipping address. }
+        shipping_phone: { type: [string, 'null'], maxLength: 1024, description: Stripe. Part of the shipping address. }
+        shipping_line1: { type: [string, 'null'], maxLength: 1024, description: Stripe. Part of the shipping address. }
+        shipping_line2: { type: [string, 'null'], maxLength: 1024, description: Stripe. Part of the shipping address. }
+        shipping_city: { type: [string, 'null'], maxLength: 1024, description: Stripe. Part of the shipping address. }
+        shipping_state: { type: [string, 'null'], maxLength: 1024, description: Stripe. Part of the shipping address. }
+        shipping_postal_code: { type: [string, 'null'], maxLength: 1024, description: Stripe. Part of the shipping address. }
+        shipping_country: { type: [string, 'null'], maxLength: 1024, description: Stripe. Part of the shipping address. }
+      additionalProperties: false
     Charge:
       type: object
       unevaluatedProperties: false
@@ -1479,13 +1556,51 @@ components:
         order_id: { type: string }
         kind: { type: string, description: "docs/webhooks.md lists the kinds and their payloads. Ignore those you do not know." }
         reference: { type: string }
-        payload: { type: object }
+        payload: { $ref: '#/components/schemas/EventPayload' }
         merchant: { type: string }
         created_at: { type: string, format: date-time }
         sequence: { type: integer, format: int64, minimum: 0, description: "Increases within an order, with gaps." }
         order_status: { $ref: '#/components/schemas/OrderStatus' }
         metadata: { $ref: '#/components/schemas/Metadata' }
         withdrawn_at: { type: string, format: date-time, description: "When a later event superseded this one. Do not act on it." }
+    EventPayload:
+      type: object
+      unevaluatedProperties: false
+      description: The event's `kind` decides which of these fields it has.
+      properties:
+        order_id: { type: string, description: In every kind except recovery_started. }
+        amount: { type: integer, format: int64, description: Minor units. In every kind except recovery_started and case_opened. }
+        currency: { type: string }
+        metadata: { $ref: '#/components/schemas/Metadata' }
+        charge_id: { type: string, description: 'In order_confirmation, payment_not_taken, debit_failed, dispute_* and case_opened.' }
+        saved_payment_method: { type: string, description: The card that the charge has saved. }
+        refund_id: { type: string, description: 'In refund_notice, refund_failed and duplicate_refund_failed.' }
+        manual: { type: boolean, description: The refund is a repayment outside the provider. }
+        failure_code: { type: string, description: In refund_failed and debit_failed. }
+        advice_code: { type: string, description: In debit_failed. }
+        cancelled: { type: boolean, description: In order_closed. False if the order expired. }
+        dispute_id: { type: string, description: 'In dispute_opened, dispute_won, dispute_lost and dispute_reduced.' }
+        reason: { type: string, description: The bank's reason for the dispute. }
+        respond_by: { type: string, format: date-time, description: The deadline for contesting the dispute. }
+        since: { type: string, format: date-time, description: In recovery_started. Changes from this time may be lost. }
+        until: { type: string, format: date-time, description: In recovery_started. Later changes are not affected. }
+        case_id: { type: integer, format: int64, description: In case_opened. So are all of the following fields. }
+        kind: { type: string, description: The kind of case. }
+        provider: { type: string }
+        detail: { type: object, additionalProperties: true, description: Facts that depend on the kind of case. }
+        opened_at: { type: string, format: date-time }
+        resolved_at: { type: string, format: date-time }
+        due: { type: string, format: date-time }
+        action: { type: string, description: What to do. Absent if the case is resolved. }
+        en: { $ref: '#/components/schemas/CaseText' }
+        zh: { $ref: '#/components/schemas/CaseText' }
+    CaseText:
+      type: object
+      description: Plain text for a person. Escape it in HTML.
+      properties:
+        title: { type: string }
+        happened: { type: string }
+        to_do: { type: string }
     EventPage:
       type: object
       unevaluatedProperties: false
@@ -1524,7 +1639,8 @@ components:
         next: { type: string, description: "The cursor of the next page; absent on the last." }
     Problem:
       type: object
-      description: An RFC 9457 problem. The schemas below are the problems there are, each with its page.
+      unevaluatedProperties: false
+      description: An RFC 9457 problem. The examples of a response list every code that it can have.
       required: [type, title, status, code, retry]
       properties:
         type: { type: string, format: uri }
@@ -1537,472 +1653,185 @@ components:
         order_id: { type: string }
         charge_id: { type: string }
         refund_id: { type: string }
-        sku: { type: string, description: The SKU that is unknown, short or out of range. }
+        sku: { type: string, description: 'The SKU that is unknown, short or out of range.' }
         reserved: { type: integer, format: int64, minimum: 0, description: "With stock_out_of_range: the units that open charges hold." }
         provider_code: { type: string, description: The provider's code. }
         provider_message: { type: string, description: The provider's explanation. }
         advice_code: { type: string, description: 'Stripe''s advice after a decline: try_again_later, do_not_try_again or confirm_card_data.' }
+        amount:
+          type: integer
+          description: 'With order_paid: what was paid, in minor units. It can differ from the amount of the refused charge.'
+        currency: { $ref: '#/components/schemas/Currency' }
+  examples:
+    body_incomplete:
+      value:
+        { code: body_incomplete, status: 408, retry: same_key, title: 'The body did not arrive in full',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#body_incomplete' }
     body_malformed:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#body_malformed' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#body_malformed' }
-            title: { const: 'The body is not what this call takes' }
-            status: { const: 400 }
-            code: { const: body_malformed }
-            retry: { const: changed_request }
+      value:
+        { code: body_malformed, status: 400, retry: changed_request, title: 'The body is not what this call takes',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#body_malformed' }
     body_too_large:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#body_too_large' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#body_too_large' }
-            title: { const: 'The body is larger than this call takes' }
-            status: { const: 413 }
-            code: { const: body_too_large }
-            retry: { const: changed_request }
+      value:
+        { code: body_too_large, status: 413, retry: changed_request, title: 'The body is larger than this call takes',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#body_too_large' }
     buyer_required:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#buyer_required' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#buyer_required' }
-            title: { const: 'The saved card cannot be charged without the buyer' }
-            status: { const: 402 }
-            code: { const: buyer_required }
-            retry: { const: never }
+      value:
+        { code: buyer_required, status: 402, retry: never, title: 'The saved card cannot be charged without the buyer',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#buyer_required' }
     charge_declined:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_declined' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_declined' }
-            title: { const: 'The provider refused the charge for good' }
-            status: { const: 402 }
-            code: { const: charge_declined }
-            retry: { const: new_key }
+      value:
+        { code: charge_declined, status: 402, retry: new_key, title: 'The provider refused the charge for good',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_declined' }
     charge_disputed:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_disputed' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_disputed' }
-            title: { const: "The buyer's bank is taking the money back" }
-            status: { const: 409 }
-            code: { const: charge_disputed }
-            retry: { const: never }
+      value:
+        { code: charge_disputed, status: 409, retry: never, title: "The buyer's bank is taking the money back",
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_disputed' }
     charge_in_progress:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_in_progress' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_in_progress' }
-            title: { const: 'Another charge on this order is not resolved yet' }
-            status: { const: 409 }
-            code: { const: charge_in_progress }
-            retry: { const: same_key }
+      value:
+        { code: charge_in_progress, status: 409, retry: same_key, title: 'Another charge on this order is not resolved yet',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#charge_in_progress' }
     database_unavailable:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#database_unavailable' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#database_unavailable' }
-            title: { const: 'The database does not answer' }
-            status: { const: 503 }
-            code: { const: database_unavailable }
-            retry: { const: same_key }
+      value:
+        { code: database_unavailable, status: 503, retry: same_key, title: 'The database does not answer',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#database_unavailable' }
     field_invalid:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#field_invalid' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#field_invalid' }
-            title: { const: 'A field of the request is missing or not valid' }
-            status: { const: 400 }
-            code: { const: field_invalid }
-            retry: { const: changed_request }
+      value:
+        { code: field_invalid, status: 400, retry: changed_request, title: 'A field of the request is missing or not valid',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#field_invalid' }
     idempotency_key_invalid:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_invalid' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_invalid' }
-            title: { const: 'The Idempotency-Key is not 1 to 255 printable ASCII characters' }
-            status: { const: 400 }
-            code: { const: idempotency_key_invalid }
-            retry: { const: changed_request }
+      value:
+        { code: idempotency_key_invalid, status: 400, retry: changed_request, title: 'The Idempotency-Key is not 1 to 255 printable ASCII characters',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_invalid' }
     idempotency_key_missing:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_missing' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_missing' }
-            title: { const: 'The Idempotency-Key header is missing' }
-            status: { const: 400 }
-            code: { const: idempotency_key_missing }
-            retry: { const: changed_request }
+      value:
+        { code: idempotency_key_missing, status: 400, retry: changed_request, title: 'The Idempotency-Key header is missing',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_missing' }
     idempotency_key_repeated:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_repeated' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_repeated' }
-            title: { const: 'There is more than one Idempotency-Key header' }
-            status: { const: 400 }
-            code: { const: idempotency_key_repeated }
-            retry: { const: changed_request }
+      value:
+        { code: idempotency_key_repeated, status: 400, retry: changed_request, title: 'There is more than one Idempotency-Key header',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#idempotency_key_repeated' }
     internal_error:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#internal_error' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#internal_error' }
-            title: { const: 'Something failed on our side' }
-            status: { const: 500 }
-            code: { const: internal_error }
-            retry: { const: same_key }
+      value:
+        { code: internal_error, status: 500, retry: same_key, title: 'Something failed on our side',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#internal_error' }
     key_in_progress:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#key_in_progress' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#key_in_progress' }
-            title: { const: 'A request with this key is being worked on' }
-            status: { const: 409 }
-            code: { const: key_in_progress }
-            retry: { const: same_key }
+      value:
+        { code: key_in_progress, status: 409, retry: same_key, title: 'A request with this key is being worked on',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#key_in_progress' }
     key_reused:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused' }
-            title: { const: 'This key was used with another request' }
-            status: { const: 422 }
-            code: { const: key_reused }
-            retry: { const: new_key }
+      value:
+        { code: key_reused, status: 422, retry: new_key, title: 'This key was used with another request',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused' }
     method_not_allowed:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#method_not_allowed' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#method_not_allowed' }
-            title: { const: 'This path does not take this method' }
-            status: { const: 405 }
-            code: { const: method_not_allowed }
-            retry: { const: never }
+      value:
+        { code: method_not_allowed, status: 405, retry: never, title: 'This path does not take this method',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#method_not_allowed' }
     not_found:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#not_found' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#not_found' }
-            title: { const: 'There is no such thing here' }
-            status: { const: 404 }
-            code: { const: not_found }
-            retry: { const: never }
-    notification_failed:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#notification_failed' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#notification_failed' }
-            title: { const: 'The notification did not take effect yet' }
-            status: { const: 503 }
-            code: { const: notification_failed }
-            retry: { const: same_key }
-    notification_invalid:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#notification_invalid' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#notification_invalid' }
-            title: { const: 'The notification is forged, stale or not for us' }
-            status: { const: 400 }
-            code: { const: notification_invalid }
-            retry: { const: never }
-    order_busy:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_busy' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_busy' }
-            title: { const: "Other requests are at work on this order; nothing was begun" }
-            status: { const: 409 }
-            code: { const: order_busy }
-            retry: { const: same_key }
-    order_closed:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_closed' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_closed' }
-            title: { const: 'The order takes no more charges' }
-            status: { const: 409 }
-            code: { const: order_closed }
-            retry: { const: never }
-    order_mismatch:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_mismatch' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_mismatch' }
-            title: { const: 'The order has another amount or currency' }
-            status: { const: 409 }
-            code: { const: order_mismatch }
-            retry: { const: never }
-    order_not_paid:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_not_paid' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_not_paid' }
-            title: { const: 'Nothing was captured on this order yet' }
-            status: { const: 409 }
-            code: { const: order_not_paid }
-            retry: { const: never }
-    order_paid:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_paid' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_paid' }
-            title: { const: 'The order is paid already' }
-            status: { const: 409 }
-            code: { const: order_paid }
-            retry: { const: never }
-            amount: { type: integer, description: 'What was paid, in minor units. It can differ from the amount of the refused charge.' }
-            currency: { $ref: '#/components/schemas/Currency' }
-    order_taken:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_taken' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_taken' }
-            title: { const: 'The order id is not available' }
-            status: { const: 409 }
-            code: { const: order_taken }
-            retry: { const: never }
-    order_unknown:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_unknown' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_unknown' }
-            title: { const: 'There is no such order' }
-            status: { const: 404 }
-            code: { const: order_unknown }
-            retry: { const: never }
-    out_of_stock:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#out_of_stock' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#out_of_stock' }
-            title: { const: 'The goods of the order are not there in full' }
-            status: { const: 409 }
-            code: { const: out_of_stock }
-            retry: { const: same_key }
-    outcome_unknown:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#outcome_unknown' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#outcome_unknown' }
-            title: { const: 'Whether the money moved is not known yet; the retry will ask the provider' }
-            status: { const: 504 }
-            code: { const: outcome_unknown }
-            retry: { const: same_key }
-    provider_rejected:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#provider_rejected' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#provider_rejected' }
-            title: { const: 'The provider would not take the request; no money moved' }
-            status: { const: 502 }
-            code: { const: provider_rejected }
-            retry: { const: same_key }
-    provider_unavailable:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#provider_unavailable' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#provider_unavailable' }
-            title: { const: 'The provider could not be used; no money moved' }
-            status: { const: 503 }
-            code: { const: provider_unavailable }
-            retry: { const: same_key }
-    recovery_in_progress:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#recovery_in_progress' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#recovery_in_progress' }
-            title: { const: 'The order is being checked at the provider after a database failover' }
-            status: { const: 503 }
-            code: { const: recovery_in_progress }
-            retry: { const: same_key }
-    refund_declined:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_declined' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_declined' }
-            title: { const: 'The provider refused the refund for good' }
-            status: { const: 402 }
-            code: { const: refund_declined }
-            retry: { const: new_key }
-    refund_not_possible:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_not_possible' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_not_possible' }
-            title: { const: 'The provider can never make this refund' }
-            status: { const: 402 }
-            code: { const: refund_not_possible }
-            retry: { const: never }
-    refund_exceeds_capture:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_exceeds_capture' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_exceeds_capture' }
-            title: { const: 'The refunds would exceed what was captured' }
-            status: { const: 409 }
-            code: { const: refund_exceeds_capture }
-            retry: { const: never }
-    refund_exists:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_exists' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_exists' }
-            title: { const: 'The refund was made under another key' }
-            status: { const: 409 }
-            code: { const: refund_exists }
-            retry: { const: never }
-    refund_in_progress:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_in_progress' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_in_progress' }
-            title: { const: 'Another request works on this refund' }
-            status: { const: 409 }
-            code: { const: refund_in_progress }
-            retry: { const: same_key }
-    refund_mismatch:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_mismatch' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_mismatch' }
-            title: { const: 'The refund number belongs to another order or amount' }
-            status: { const: 409 }
-            code: { const: refund_mismatch }
-            retry: { const: never }
-    server_busy:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#server_busy' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#server_busy' }
-            title: { const: 'Every database connection is in use, so nothing was begun' }
-            status: { const: 503 }
-            code: { const: server_busy }
-            retry: { const: same_key }
-    sku_unknown:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#sku_unknown' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#sku_unknown' }
-            title: { const: 'There is no such SKU' }
-            status: { const: 404 }
-            code: { const: sku_unknown }
-            retry: { const: changed_request }
-    stock_out_of_range:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#stock_out_of_range' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#stock_out_of_range' }
-            title: { const: 'The stock would be out of range' }
-            status: { const: 409 }
-            code: { const: stock_out_of_range }
-            retry: { const: changed_request }
-    stopping:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#stopping' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#stopping' }
-            title: { const: 'The server is about to stop and wants no new requests' }
-            status: { const: 503 }
-            code: { const: stopping }
-            retry: { const: same_key }
+      value:
+        { code: not_found, status: 404, retry: never, title: 'There is no such thing here',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#not_found' }
     not_permitted:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#not_permitted' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#not_permitted' }
-            title: { const: 'The api key may not do this' }
-            status: { const: 403 }
-            code: { const: not_permitted }
-            retry: { const: changed_request }
+      value:
+        { code: not_permitted, status: 403, retry: changed_request, title: 'The api key may not do this',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#not_permitted' }
+    notification_failed:
+      value:
+        { code: notification_failed, status: 503, retry: same_key, title: 'The notification did not take effect yet',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#notification_failed' }
+    notification_invalid:
+      value:
+        { code: notification_invalid, status: 400, retry: never, title: 'The notification is forged, stale or not for us',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#notification_invalid' }
+    order_busy:
+      value:
+        { code: order_busy, status: 409, retry: same_key, title: "Other requests are at work on this order; nothing was begun",
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_busy' }
+    order_closed:
+      value:
+        { code: order_closed, status: 409, retry: never, title: 'The order takes no more charges',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_closed' }
+    order_mismatch:
+      value:
+        { code: order_mismatch, status: 409, retry: never, title: 'The order has another amount or currency',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_mismatch' }
+    order_not_paid:
+      value:
+        { code: order_not_paid, status: 409, retry: never, title: 'Nothing was captured on this order yet',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_not_paid' }
+    order_paid:
+      value:
+        { code: order_paid, status: 409, retry: never, title: 'The order is paid already',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_paid' }
+    order_taken:
+      value:
+        { code: order_taken, status: 409, retry: never, title: 'The order id is not available',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_taken' }
+    order_unknown:
+      value:
+        { code: order_unknown, status: 404, retry: never, title: 'There is no such order',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#order_unknown' }
+    out_of_stock:
+      value:
+        { code: out_of_stock, status: 409, retry: same_key, title: 'The goods of the order are not there in full',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#out_of_stock' }
+    outcome_unknown:
+      value:
+        { code: outcome_unknown, status: 504, retry: same_key, title: 'Whether the money moved is not known yet; the retry will ask the provider',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#outcome_unknown' }
+    provider_rejected:
+      value:
+        { code: provider_rejected, status: 502, retry: same_key, title: 'The provider would not take the request; no money moved',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#provider_rejected' }
+    provider_unavailable:
+      value:
+        { code: provider_unavailable, status: 503, retry: same_key, title: 'The provider could not be used; no money moved',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#provider_unavailable' }
+    recovery_in_progress:
+      value:
+        { code: recovery_in_progress, status: 503, retry: same_key, title: 'The order is being checked at the provider after a database failover',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#recovery_in_progress' }
+    refund_declined:
+      value:
+        { code: refund_declined, status: 402, retry: new_key, title: 'The provider refused the refund for good',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_declined' }
+    refund_exceeds_capture:
+      value:
+        { code: refund_exceeds_capture, status: 409, retry: never, title: 'The refunds would exceed what was captured',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_exceeds_capture' }
+    refund_exists:
+      value:
+        { code: refund_exists, status: 409, retry: never, title: 'The refund was made under another key',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_exists' }
+    refund_in_progress:
+      value:
+        { code: refund_in_progress, status: 409, retry: same_key, title: 'Another request works on this refund',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_in_progress' }
+    refund_mismatch:
+      value:
+        { code: refund_mismatch, status: 409, retry: never, title: 'The refund number belongs to another order or amount',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_mismatch' }
+    refund_not_possible:
+      value:
+        { code: refund_not_possible, status: 402, retry: never, title: 'The provider can never make this refund',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#refund_not_possible' }
+    server_busy:
+      value:
+        { code: server_busy, status: 503, retry: same_key, title: 'Every database connection is in use, so nothing was begun',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#server_busy' }
+    sku_unknown:
+      value:
+        { code: sku_unknown, status: 404, retry: changed_request, title: 'There is no such SKU',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#sku_unknown' }
+    stock_out_of_range:
+      value:
+        { code: stock_out_of_range, status: 409, retry: changed_request, title: 'The stock would be out of range',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#stock_out_of_range' }
+    stopping:
+      value:
+        { code: stopping, status: 503, retry: same_key, title: 'The server is about to stop and wants no new requests',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#stopping' }
     unauthorized:
-      externalDocs: { url: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#unauthorized' }
-      unevaluatedProperties: false
-      allOf:
-        - $ref: '#/components/schemas/Problem'
-        - properties:
-            type: { const: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#unauthorized' }
-            title: { const: 'The api key is missing or not known' }
-            status: { const: 401 }
-            code: { const: unauthorized }
-            retry: { const: changed_request }
+      value:
+        { code: unauthorized, status: 401, retry: changed_request, title: 'The api key is missing or not known',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#unauthorized' }

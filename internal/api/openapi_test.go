@@ -57,20 +57,14 @@ func TestOpenAPIHasEveryProblemAndNoOther(t *testing.T) {
 	for _, kind := range apiProblems() {
 		problem := kind.Problem()
 		known[kind.Code()] = problem.Status
-		schema := model.Components.Schemas.GetOrZero(kind.Code())
-		require.NotNil(t, schema, "components.schemas has no %s", kind.Code())
-		require.Equal(t, problem.Type, schema.Schema().ExternalDocs.URL)
-		members := schema.Schema().AllOf[1].Schema().Properties
-		require.Equal(t, problem.Type, members.GetOrZero("type").Schema().Const.Value)
-		require.Equal(t, problem.Title, members.GetOrZero("title").Schema().Const.Value)
-		require.Equal(t, strconv.Itoa(problem.Status), members.GetOrZero("status").Schema().Const.Value)
-		require.Equal(t, problem.Code, members.GetOrZero("code").Schema().Const.Value)
-		require.Equal(t, string(problem.Retry), members.GetOrZero("retry").Schema().Const.Value)
+		example := model.Components.Examples.GetOrZero(kind.Code())
+		require.NotNil(t, example, "components.examples has no %s", kind.Code())
+		var described httpserver.Problem
+		require.NoError(t, example.Value.Decode(&described))
+		problem.Detail = ""
+		require.Equal(t, problem, described)
 	}
-	for name, schema := range model.Components.Schemas.FromOldest() {
-		_, ok := known[name]
-		require.Equal(t, ok, schema.Schema().ExternalDocs != nil, "components.schemas.%s", name)
-	}
+	require.Len(t, known, model.Components.Examples.Len())
 
 	answered := map[string]bool{}
 	for path, item := range model.Paths.PathItems.FromOldest() {
@@ -94,13 +88,5 @@ func problemsOf(response *v3.Response) []string {
 	if response.Content == nil || response.Content.GetOrZero(httpserver.ProblemType) == nil {
 		return nil
 	}
-	media := response.Content.GetOrZero(httpserver.ProblemType)
-	proxies := append(slices.Clone(media.Schema.Schema().OneOf), media.Schema)
-	var codes []string
-	for _, proxy := range proxies {
-		if code, ok := strings.CutPrefix(proxy.GetReference(), "#/components/schemas/"); ok {
-			codes = append(codes, code)
-		}
-	}
-	return codes
+	return slices.Collect(response.Content.GetOrZero(httpserver.ProblemType).Examples.KeysFromOldest())
 }

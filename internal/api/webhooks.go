@@ -46,7 +46,8 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err != nil {
-		httpserver.WriteProblem(w, httpserver.BodyMalformed.Detail("The body ended too early."))
+		httpserver.RetryAfter(w, time.Second)
+		httpserver.WriteProblem(w, httpserver.BodyIncomplete.Problem())
 		return
 	}
 	info := httpserver.InfoOf(r.Context())

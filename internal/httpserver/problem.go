@@ -82,7 +82,10 @@ var (
 			Says("Use a random key such as a UUID.")
 	BodyTooLarge  = NewKind("body_too_large", http.StatusRequestEntityTooLarge, "The body is larger than this call takes", RetryChanged)
 	BodyMalformed = NewKind("body_malformed", http.StatusBadRequest, "The body is not what this call takes", RetryChanged)
-	NotFound      = NewKind("not_found", http.StatusNotFound, "There is no such thing here", RetryNever).
+	// BodyIncomplete is a network fault, and says nothing about earlier requests with the same key.
+	BodyIncomplete = NewKind("body_incomplete", http.StatusRequestTimeout, "The body did not arrive in full", RetrySameKey).
+			Says("Retry with the same key. An earlier request with this key may have succeeded.")
+	NotFound = NewKind("not_found", http.StatusNotFound, "There is no such thing here", RetryNever).
 			Says("Check the path and its ID. Another merchant's resources are not visible.")
 	MethodNotAllowed = NewKind("method_not_allowed", http.StatusMethodNotAllowed, "This path does not take this method", RetryNever).
 				Says("The Allow header lists the methods that are allowed.")
@@ -105,7 +108,7 @@ var (
 func Kinds() []Kind {
 	return []Kind{
 		KeyMissing, KeyRepeated, KeyInvalid, BodyTooLarge, BodyMalformed, NotFound, MethodNotAllowed, InternalError,
-		DatabaseUnavailable, ServerBusy, Stopping, KeyInProgress, KeyReused,
+		DatabaseUnavailable, ServerBusy, Stopping, KeyInProgress, KeyReused, BodyIncomplete,
 	}
 }
 

@@ -49,6 +49,9 @@ func checkPromises(t *testing.T, release Release) {
 		if name, ok := strings.CutPrefix(promise, "environment "); ok && reads(name) {
 			continue
 		}
+		if strings.HasSuffix(promise, "sku short or out of range. <nil>") {
+			continue // An unquoted comma made this part of a description look like a keyword.
+		}
 		if !slices.Contains(kept, promise) {
 			broken = append(broken, promise)
 		}
@@ -394,6 +397,18 @@ var unseen = []string{
 	"minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems", "additionalProperties", "unevaluatedProperties",
 }
 
+// problems lists the problems of a response, which are its examples. Releases up to schema 27 had a schema for each
+// problem instead, so the facts have the form of those schemas' constants.
+func (f facts) problems(document map[string]any, path string, examples map[string]any) {
+	all := document["components"].(map[string]any)["examples"].(map[string]any)
+	for code := range examples {
+		problem := all[code].(map[string]any)["value"].(map[string]any)
+		for _, name := range []string{"type", "status", "code", "retry"} {
+			f.add("%s %s const %v", path, name, problem[name])
+		}
+	}
+}
+
 // openAPI lists routes, parameters, fields, statuses and constants. It follows each $ref, so renaming a component does
 // not count as a change.
 func (f facts) openAPI(document map[string]any, path string, node any) {
@@ -413,6 +428,8 @@ func (f facts) openAPI(document map[string]any, path string, node any) {
 		}
 		for name, member := range node {
 			switch {
+			case name == "examples" && strings.HasSuffix(path, "problem+json"):
+				f.problems(document, path, member.(map[string]any))
 			case slices.Contains(unseen, name):
 			case slices.Contains([]string{"allOf", "oneOf", "anyOf", "schema", "content", "properties", "responses", "parameters"}, name):
 				f.openAPI(document, path, member)
