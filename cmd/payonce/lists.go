@@ -57,6 +57,9 @@ CSV has all rows unless you give --limit. Connect as the owner of the schemas.`
 	cmd.Flags().StringVar(&l.query.Merchant, "merchant", "", "only those of this merchant")
 	cmd.Flags().StringVar(&l.query.State, "state", "", "only those that are "+strings.Join(l.states, ", "))
 	cmd.Flags().StringVar(&l.query.Provider, "provider", "", "only those at this provider, such as alipay")
+	if l.list != operator.ListCases {
+		cmd.Flags().StringVar(&l.query.Amounts.Currency, "currency", "", "only those in this currency, such as USD")
+	}
 	cmd.Flags().StringVar(&l.day, "day", "", "only those of this day, such as 2026-12-20")
 	cmd.Flags().StringVar(&l.from, "from", "", "only those of this day and later")
 	cmd.Flags().StringVar(&l.to, "to", "", "only those of this day and earlier")
@@ -73,6 +76,9 @@ CSV has all rows unless you give --limit. Connect as the owner of the schemas.`
 func (l *listing[T]) bounds() (*time.Location, error) {
 	if l.query.State != "" && !slices.Contains(l.states, l.query.State) {
 		return nil, fmt.Errorf("--state is %s; it may be %s", sanitize(l.query.State), strings.Join(l.states, ", "))
+	}
+	if typed := l.query.Amounts.Currency; !l.query.Amounts.SetCurrency(typed) {
+		return nil, fmt.Errorf("--currency is %s; write it as USD", sanitize(typed))
 	}
 	if l.query.Limit < 1 {
 		return nil, errors.New("--limit must be 1 or more")

@@ -15,7 +15,7 @@ import (
 
 var repaymentRefusals = map[string]string{
 	"order_not_paid":     "the order is not paid",
-	"reference_used":     "that reference has another amount, or was reversed: use another reference",
+	"reference_used":     "that reference has another amount, so reverse it first; or this repayment was reversed, so add --again",
 	"refund_in_progress": "a refund of the order is being sent or is in doubt: wait for its result first",
 	"exceeds_payment":    "with the order's other refunds, this is more than the buyer paid",
 	"gone":               "the order has no repayment with that reference",
@@ -70,6 +70,7 @@ func printRepayment(cmd *cobra.Command, order operator.Order, result operator.Re
 }
 
 func newOrdersRecordRepayment() *cobra.Command {
+	var again bool
 	var c repaymentCommand
 	cmd := &cobra.Command{
 		Use:   "record-repayment ORDER AMOUNT --reference REFERENCE --reason WHY",
@@ -80,6 +81,9 @@ of the order, and the shop gets refund_notice. It replaces a queued refund of th
 amount, or else the newest failed one, and closes its case. No money moves, and
 repeating the command with the same --reference changes nothing. Do not record a
 refund from the provider's dashboard. Connect as the owner of the schemas.
+
+To correct a record, reverse it and record the right amount under the same
+reference.
 
 A refund that the provider has accepted cannot be stopped, so send no money while
 one is pending. If you have, the command warns, and that refund's success opens
@@ -95,11 +99,18 @@ reference is refused.`,
 				if err != nil || amount.Amount < 1 {
 					return exitError{exitRefused, fmt.Errorf("AMOUNT must be a decimal above zero in %s, not %q", order.Currency, args[1])}
 				}
+				if repayment.Amount = amount.Amount; again {
+					repayment.Reversals = new(order.CountReversals(repayment.Reference))
+				}
+				if result, err := desk.CheckRepayment(cmd.Context(), order, repayment); err != nil {
+					return err
+				} else if !result.IsRecorded() {
+					return printRepayment(cmd, order, result, "recorded")
+				}
 				question := fmt.Sprintf("Record that %s of order %s went back to the buyer.", i18n.Locale{}.Money(amount.Amount, amount.Currency), sanitize(order.ID))
 				if err := c.confirm(cmd, question); err != nil {
 					return err
 				}
-				repayment.Amount = amount.Amount
 				result, err := desk.RecordRepayment(cmd.Context(), order, repayment)
 				if err != nil {
 					return err
@@ -108,6 +119,7 @@ reference is refused.`,
 			})
 		},
 	}
+	cmd.Flags().BoolVar(&again, "again", false, "record it although the same reference and amount were reversed")
 	c.addFlags(cmd)
 	return cmd
 }

@@ -131,6 +131,15 @@ var cases = map[string]advice{
 			"请先在{portal}确认买家此后未通过退款或拒付收回这笔款项。\n在控制台按原金额重新退款，或通过 API 使用同一个 refund_id 重试。若买家的银行卡或账户已失效，请改用银行转账，并在订单中登记这笔线下退款。本事项随后会自动关闭。",
 		},
 	},
+	"refund_failed/repayment": {
+		i18n.Text{"Repayment reversed", "线下退款已撤销"},
+		i18n.Text{"An operator reversed the record of a repayment[ of {amount}].", "一笔线下退款[{amount}]的登记已被人工撤销。"},
+		i18n.Text{
+			"If the record was a mistake, record the right amount under the same reference, or close this case.\n" +
+				"If the buyer is still owed this money, refund it, or repay it and record that.",
+			"如果是登记有误，请使用同一凭证号登记正确金额，或关闭本事项。\n如果仍应退给买家，请发起退款，或再次线下退款并登记。",
+		},
+	},
 	"refunded_twice": {
 		i18n.Text{"Possibly refunded twice", "可能重复退款"},
 		i18n.Text{
@@ -466,6 +475,8 @@ func textOf(c Case, action Action) advice {
 		return cases["dispute/refunded"]
 	case c.Kind == "paid_after_close" && c.fact("trade_no") != "":
 		return cases["paid_after_close/apart"]
+	case c.Kind == "refund_failed" && (action == CheckRepayment || c.fact("manual") != ""):
+		return cases["refund_failed/repayment"]
 	case c.Kind == "refunded_twice" && c.fact("excess") != "":
 		return cases["refunded_twice/dispute"]
 	case c.Kind == "refunded_twice" && c.fact("manual") != "":

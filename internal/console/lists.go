@@ -39,6 +39,7 @@ type listBody struct {
 	Kinds []caseKind
 	// From and To are dates, and Min and Max are amounts. All four hold the text that the user typed.
 	From, To, Min, Max string
+	Currency           string
 	Totals             operator.Totals
 	States, Providers  []string
 	Problem            string
@@ -65,7 +66,7 @@ func (c *Console) list(what string) func(*visit) error {
 		body := listBody{
 			What: what, Merchant: v.merchant(), State: asked.Get("state"), Provider: asked.Get("provider"), Kind: asked.Get("kind"),
 			From: cmp.Or(asked.Get("from"), asked.Get("day")), To: cmp.Or(asked.Get("to"), asked.Get("day")), Min: asked.Get("min"), Max: asked.Get("max"),
-			States: own.states, Providers: providers.Names(),
+			States: own.states, Providers: providers.Names(), Currency: asked.Get("currency"),
 		}
 		query, problem := body.readFilters(v.zone)
 		query.After = asked.Get("after")
@@ -117,6 +118,8 @@ func (b listBody) readFilters(zone *time.Location) (query operator.Query, proble
 		return query, "list_problem"
 	case errFrom != nil || errTo != nil || b.To != "" && !query.From.Before(query.Until):
 		return query, "list_bad_days"
+	case !query.Amounts.SetCurrency(b.Currency):
+		return query, "list_bad_currency"
 	case !minOK || !maxOK || query.Amounts.Max > 0 && query.Amounts.Min > query.Amounts.Max:
 		return query, "list_bad_amounts"
 	}
@@ -126,7 +129,7 @@ func (b listBody) readFilters(zone *time.Location) (query operator.Query, proble
 // CountFilters counts the filters that are set. The title of the collapsed filter form shows this
 // count.
 func (b listBody) CountFilters() int {
-	return len(slices.DeleteFunc([]string{b.Merchant, b.State, b.Provider, b.From, b.To, b.Min, b.Max}, func(value string) bool { return value == "" }))
+	return len(slices.DeleteFunc([]string{b.Merchant, b.State, b.Provider, b.From, b.To, b.Min, b.Max, b.Currency}, func(value string) bool { return value == "" }))
 }
 
 // fileName builds the name of a CSV download from the list's name and date range.
@@ -142,7 +145,8 @@ func (b listBody) fileName() string {
 func (b listBody) address(name, value string) string {
 	query := url.Values{}
 	for name, value := range map[string]string{
-		"merchant": b.Merchant, "state": b.State, "provider": b.Provider, "kind": b.Kind, "from": b.From, "to": b.To, "min": b.Min, "max": b.Max, name: value,
+		"merchant": b.Merchant, "state": b.State, "provider": b.Provider, "kind": b.Kind, "from": b.From, "to": b.To, "min": b.Min, "max": b.Max,
+		"currency": b.Currency, name: value,
 	} {
 		if value != "" {
 			query.Set(name, value)
@@ -192,20 +196,11 @@ func readRefunds(v *visit, query operator.Query, body *listBody) (string, error)
 func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why func(locale i18n.Locale, provider, code, message string) string) {
 	for _, m := range lines {
 		row := listRow{
-			Merchant: m.Merchant, OrderID: m.OrderID, State: m.Status, Provider: m.Provider, TradeNo: orEmpty(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
-			Purchase: m.Purchase, Reason: m.Reason, Submitted: m.Submitted, Manual: m.Manual,
-		}
-		if m.ChargeID == nil {
-			row.Refunded = m.ChargeRefunded
-		}
-		if row.Refunded >= row.Amount {
-			row.State = "refunded"
+			Merchant: m.Merchant, OrderID: m.OrderID, State: m.ShownAs, Provider: m.Provider, TradeNo: orEmpty(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
+			Purchase: m.Purchase, Reason: m.Reason, Submitted: m.Submitted, Manual: m.Manual, Refunded: m.Refunded,
 		}
 		if m.Status == "failed" {
 			row.Why = why(locale, m.Provider, orEmpty(m.FailureCode), orEmpty(m.FailureMessage))
-		}
-		if orEmpty(m.FailureCode) == casetext.Replaced {
-			row.State = "closed"
 		}
 		b.Rows = append(b.Rows, row)
 	}

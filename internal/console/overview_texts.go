@@ -44,8 +44,10 @@ var overviewTexts = map[string]i18n.Text{
 	"list_too_long": {
 		"The list is too long to add up. Choose fewer days, or download it as CSV.", "记录过多，无法合计。请缩小日期范围，或下载 CSV。",
 	},
-	"list_bad_days":    {"Choose the days from the calendar, the earlier one first.", "请从日历中选择日期，开始日期不能晚于结束日期。"},
-	"list_bad_amounts": {"Write each amount as 12.34, the smaller one first.", "请按 12.34 的格式输入金额，最小金额不能大于最大金额。"},
+	"list_bad_days":     {"Choose the days from the calendar, the earlier one first.", "请从日历中选择日期，开始日期不能晚于结束日期。"},
+	"list_currency":     {"Currency", "币种"},
+	"list_bad_currency": {"Write the currency as its code, such as USD.", "请输入币种代码，例如 CNY。"},
+	"list_bad_amounts":  {"Write each amount as 12.34, the smaller one first.", "请按 12.34 的格式输入金额，最小金额不能大于最大金额。"},
 
 	"dispute.open":     {"disputed", "买家拒付"},
 	"dispute.reported": {"charged back", "已被拒付"},

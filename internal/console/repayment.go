@@ -4,6 +4,8 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -23,10 +25,18 @@ type repaymentBody struct {
 	Amount money.Money
 	// Pending is the amount of the order's refunds that may still succeed.
 	Pending int64
+	// Reversals is how many repayments with the form's reference have been reversed.
+	Reversals int
+}
+
+// readReversals returns the Reversals of the confirmation page that was submitted.
+func (v *visit) readReversals() *int {
+	count, _ := strconv.ParseUint(v.form.Get("reversals"), 10, 16) // An older page has none.
+	return new(int(count))
 }
 
 // recordRepayment asks for confirmation, and then stores the repayment as a refund of the order. Submitting the form
-// twice is harmless, because an order can have only one repayment with a given reference.
+// twice is harmless, because an order can have only one standing repayment with a given reference.
 func (c *Console) recordRepayment(v *visit) error {
 	ctx, orderID := v.r.Context(), v.form.Get("order")
 	form := repaymentForm{
@@ -53,8 +63,17 @@ func (c *Console) recordRepayment(v *visit) error {
 	case form.Reason == "" || utf8.RuneCountInString(form.Reason) > 1000:
 		return refuse(http.StatusUnprocessableEntity, v.text("end_need_reason"))
 	}
+	repayment := operator.Repayment{
+		Reference: form.Reference, Amount: amount.Amount, Actor: v.person, Reason: form.Reason, Reversals: v.readReversals(),
+	}
 	if v.form.Get("confirmed") == "" {
-		body := repaymentBody{Order: order, Form: form, Amount: amount}
+		body := repaymentBody{Order: order, Form: form, Amount: amount, Reversals: order.CountReversals(form.Reference)}
+		repayment.Reversals = &body.Reversals
+		if result, err := c.desk.CheckRepayment(ctx, order, repayment); err != nil {
+			return err
+		} else if !result.IsRecorded() {
+			return refuse(http.StatusConflict, v.text("repayment_refused."+result.Outcome))
+		}
 		for _, refund := range order.Refunds {
 			if refund.Status == "pending" && refund.ChargeID == orEmpty(order.PaidChargeID) {
 				body.Pending += refund.Amount
@@ -62,7 +81,7 @@ func (c *Console) recordRepayment(v *visit) error {
 		}
 		return v.render(http.StatusOK, "repayment", v.text("repayment_confirm_title", amount.String()), body)
 	}
-	result, err := c.desk.RecordRepayment(ctx, order, operator.Repayment{Reference: form.Reference, Amount: amount.Amount, Actor: v.person, Reason: form.Reason})
+	result, err := c.desk.RecordRepayment(ctx, order, repayment)
 	if err != nil {
 		return err
 	}
@@ -86,10 +105,14 @@ func (c *Console) findRepayment(v *visit, fields url.Values, do func(repaymentBo
 	if err != nil {
 		return v.failOrderLookup(orderID, err)
 	}
-	for _, refund := range order.Refunds {
+	for at, refund := range slices.Backward(order.Refunds) {
 		if refund.Origin == operator.OriginManual && orEmpty(refund.TradeNo) == reference {
 			form := repaymentForm{Reference: reference, Reason: strings.TrimSpace(fields.Get("reason"))}
-			return do(repaymentBody{Order: order, Form: form, Amount: money.Money{Amount: refund.Amount, Currency: refund.Currency}})
+			earlier := operator.Order{Refunds: order.Refunds[:at]}.CountReversals(reference)
+			return do(repaymentBody{
+				Order: order, Form: form, Amount: money.Money{Amount: refund.Amount, Currency: refund.Currency},
+				Reversals: earlier,
+			})
 		}
 	}
 	return refusal{http.StatusNotFound, "error.not_found"}
@@ -112,7 +135,9 @@ func (c *Console) reverseRepayment(v *visit) error {
 			body.Form.Problem = v.text("end_need_reason")
 			return v.renderReversal(http.StatusUnprocessableEntity, body)
 		}
-		result, err := c.desk.ReverseRepayment(ctx, body.Order, operator.Repayment{Reference: form.Reference, Actor: v.person, Reason: form.Reason})
+		result, err := c.desk.ReverseRepayment(ctx, body.Order, operator.Repayment{
+			Reference: form.Reference, Actor: v.person, Reason: form.Reason, Reversals: v.readReversals(),
+		})
 		if err != nil {
 			return err
 		}
@@ -160,7 +185,7 @@ var repaymentTexts = map[string]i18n.Text{
 	"done.repayment_reversed": {"The repayment is reversed.", "已撤销线下退款。"},
 
 	"repayment_refused.order_not_paid":     {"Nothing was recorded: the order is not paid.", "未登记：订单尚未支付。"},
-	"repayment_refused.reference_used":     {"Nothing was recorded: this order has another repayment with that reference.", "未登记：该订单已有另一笔线下退款使用此凭证号。"},
+	"repayment_refused.reference_used":     {"Nothing was recorded: this order has another repayment with that reference. To correct it, reverse it first.", "未登记：该订单已有另一笔线下退款使用此凭证号。如需更正，请先撤销。"},
 	"repayment_refused.refund_in_progress": {"Nothing was recorded: a refund of this order has no result yet. Wait for it first.", "未登记：该订单有一笔退款尚无结果，请先等待结果。"},
 	"repayment_refused.exceeds_payment":    {"Nothing was recorded: with its other refunds, this is more than the buyer paid.", "未登记：加上其他退款后，金额超过了买家的付款。"},
 

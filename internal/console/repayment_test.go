@@ -24,7 +24,7 @@ func TestARepaymentIsRecordedOnceAndLimitsRefunds(t *testing.T) {
 	require.Contains(t, enter("3", " ").text(), "Enter a reference")
 	require.Contains(t, enter("3", "T1").text(), "Record a repayment of ¥3.00?")
 	require.Equal(t, "0", h.one(`SELECT refunded::text FROM payments.orders`), "the question changes nothing")
-	require.Contains(t, record("11", "T1").text(), "more than the buyer paid")
+	require.Contains(t, enter("11", "T1").text(), "more than the buyer paid")
 	for range 2 {
 		page := record("3", "<b>T1</b>")
 		require.Contains(t, page.text(), "The repayment of ¥3.00 is recorded.")
@@ -48,4 +48,44 @@ func TestARepaymentIsRecordedOnceAndLimitsRefunds(t *testing.T) {
 	}
 	require.Equal(t, "300", h.one(`SELECT refunded::text FROM payments.orders`))
 	require.Empty(t, h.refundsAtProviders())
+}
+
+func TestAMistypedRepaymentIsCorrectedUnderItsReference(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	require.Equal(t, http.StatusCreated, h.charge("wallet", "order-1"))
+	charge := url.Values{"charge": {h.one(`SELECT movement_id FROM payments.movements`)}}
+	order := ann.submit(ann.get("/console/order?id=order-1"), "/console/ask", charge)
+	const record, reverse = "/console/repayment", "/console/reverse-repayment"
+	enter := func(amount string) answered {
+		return ann.submit(order, record, url.Values{"amount": {amount}, "reference": {"TR-1"}, "reason": {"sent " + amount}})
+	}
+	askReversal := func() answered { return ann.get(reverse + "?order=order-1&reference=TR-1") }
+	expect := func(refundedAndCases string) {
+		t.Helper()
+		require.Equal(t, refundedAndCases, h.one(`SELECT refunded::text FROM payments.orders`)+" "+
+			h.one(`SELECT count(*)::text FROM payments.cases WHERE resolved_at IS NULL`))
+	}
+	mistake, why := enter("10"), url.Values{"reason": {"typo"}}
+	ann.submit(mistake, record, nil)
+	require.Contains(t, enter("1").text(), "To correct it, reverse it first.")
+	reversal := askReversal()
+	page := ann.submit(reversal, reverse, why).text()
+	require.Contains(t, page, "reversed the record of a repayment of ¥10.00")
+	require.NotContains(t, page, "promised")
+	ann.submit(mistake, record, nil) // An old page does not undo the reversal.
+	expect("0 1")
+
+	ann.submit(enter("1"), record, nil)
+	expect("100 0")
+	ann.submit(reversal, reverse, why) // Nor does it undo the correction.
+	expect("100 0")
+
+	ann.submit(askReversal(), reverse, why)
+	expect("0 1")
+	ann.submit(enter("1.00"), record, nil)
+	expect("100 0")
+	require.Contains(t, ann.get("/console/refunds").text(), "sent 1.00")
+	require.Regexp(t, `(?s)sent 1\.00,yes.*sent 1,yes.*sent 10,yes`, ann.get("/console/refunds?format=csv").body)
 }

@@ -41,10 +41,18 @@ func (b statementsBody) Month() string { return statements.MonthOf(b.Period.Firs
 // MaxUpload is the limit of an uploaded file, in bytes.
 func (statementsBody) MaxUpload() int { return maxUpload }
 
+// AgreedDay formats the day of Report.AgreedUntil. It is empty if there is none.
+func (b statementsBody) AgreedDay() string {
+	if day, _ := b.AgreedUntil(); !day.IsZero() {
+		return day.Format(time.DateOnly)
+	}
+	return ""
+}
+
 // Mood is the CSS class of the reconciliation result.
 func (b statementsBody) Mood() string {
-	switch {
-	case b.Reconciled():
+	switch _, isCurrent := b.AgreedUntil(); {
+	case b.Reconciled(), isCurrent:
 		return "good"
 	case slices.ContainsFunc(b.Accounts, (*reconciliation.AccountReport).Differs):
 		return "bad"

@@ -4,8 +4,12 @@ package console_test
 
 import (
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -55,4 +59,24 @@ func TestMonthInABrowser(t *testing.T) {
 	b.submit("button.grave")
 	require.Equal(t, 1, eval[int](b, differences), "the wrong amount is back")
 	b.quiet()
+}
+
+func TestAStalledUploadMakesWayForTheNext(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	token := regexp.MustCompile(`name="form_token" value="(\w+)"`).FindStringSubmatch(ann.get("/console/statements").body)[1]
+	const part = "--b\r\nContent-Disposition: form-data; name=%s\r\n\r\n%s\r\n"
+	start := fmt.Sprintf(part+part, "form_token", token, "file; filename=a.csv", strings.Repeat("x", 100_000))
+	stalled, sender := io.Pipe()
+	defer func() { _ = sender.Close() }()
+	body := io.MultiReader(strings.NewReader(start), stalled)
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, h.server.URL+"/console/statements", body)
+	require.NoError(t, err)
+	request.Header.Set("Content-Type", "multipart/form-data; boundary=b")
+	response, err := ann.client.Do(request)
+	require.NoError(t, err)
+	require.NoError(t, response.Body.Close())
+	require.Equal(t, http.StatusRequestTimeout, response.StatusCode)
+	require.Contains(t, ann.upload(token, "name,price\n").text(), "unknown statement format")
 }

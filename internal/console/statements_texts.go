@@ -97,5 +97,7 @@ var statementTexts = map[string]i18n.Text{
 	"done.statement_changed":          {"The statement was imported. It overrides earlier amounts.", "账单已导入，并覆盖了此前的部分金额。"},
 	"done.statement_undone":           {"The import was undone.", "导入已撤销。"},
 	"error.statement":                 {"Nothing was changed: %s.", "未做任何更改：%s。"},
+	"statement_agreed":                {"Everything agrees up to and including %s.", "截至 %s（含）的账目均已对平。"},
+	"error.upload_stalled":            {"The upload stalled, so nothing was changed. Try again.", "上传中断，未做任何更改。请重试。"},
 	"error.upload_size":               {"The file is larger than 32 MiB. Compress it, or use payonce statement import.", "文件超过 32 MiB。请压缩后上传，或使用 payonce statement import。"},
 }

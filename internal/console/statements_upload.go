@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -27,6 +28,9 @@ const (
 	// maxUploadLookUps limits how many lines of an uploaded file may need their IDs looked up at the provider. The
 	// provider returns only 100 lines per call, and the browser has to wait for all of those calls.
 	maxUploadLookUps = 10_000
+	// An upload blocks the next one, so it is ended if a step of uploadStep bytes takes longer than uploadStepTime.
+	uploadStep     = 32 << 10
+	uploadStepTime = 10 * time.Second
 )
 
 var (
@@ -53,7 +57,7 @@ func (v *visit) parseForm() error {
 	if v.r.ContentLength > 2*maxUpload {
 		return errLargeUpload
 	}
-	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxUpload+maxForm)
+	v.r.Body = http.MaxBytesReader(v.w, &pacedBody{ReadCloser: v.r.Body, control: control}, maxUpload+maxForm)
 	if v.r.ContentLength > maxUpload+maxForm {
 		_, _ = io.Copy(io.Discard, v.r.Body) // a client that is still sending may not read the response
 		return errLargeUpload
@@ -77,6 +81,29 @@ func (v *visit) parseForm() error {
 // maxUploadFields limits the fields of an upload. The real form has fewer.
 const maxUploadFields = 16
 
+// pacedBody ends a request body that stalls or only trickles.
+type pacedBody struct {
+	io.ReadCloser
+	control *http.ResponseController
+	// received and waited are the bytes and the time of the current step. Only time spent in Read counts, so an upload
+	// loses none while it waits for its turn.
+	received int
+	waited   time.Duration
+}
+
+func (b *pacedBody) Read(p []byte) (int, error) {
+	began := time.Now()
+	_ = b.control.SetReadDeadline(began.Add(uploadStepTime - b.waited))
+	n, err := b.ReadCloser.Read(p)
+	if b.received, b.waited = b.received+n, b.waited+time.Since(began); b.received >= uploadStep {
+		b.received, b.waited = 0, 0
+	}
+	if !errors.Is(err, os.ErrDeadlineExceeded) { // A deadline that passes during the import would cancel the request.
+		_ = b.control.SetReadDeadline(began.Add(transferTimeout))
+	}
+	return n, err
+}
+
 // readUpload reads the file, and adds the other fields to the form.
 func (v *visit) readUpload() (name string, content []byte, err error) {
 	for range maxUploadFields {
@@ -99,6 +126,8 @@ func (v *visit) readUpload() (name string, content []byte, err error) {
 		}
 		if tooLarge := new(http.MaxBytesError); errors.As(err, &tooLarge) {
 			return "", nil, errLargeUpload
+		} else if errors.Is(err, os.ErrDeadlineExceeded) {
+			return "", nil, refusal{http.StatusRequestTimeout, "error.upload_stalled"}
 		} else if err != nil {
 			break
 		}

@@ -1,8 +1,10 @@
 package operator
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"strings"
 
 	"github.com/payonce/payonce/internal/money"
 )
@@ -13,7 +15,18 @@ const FinestCurrency = "CLF"
 
 // AmountRange filters by face value, whatever the currency: a minimum of 10 matches both 10.00 EUR and 10 JPY. Both
 // bounds are inclusive and have four decimals, like FinestCurrency, so 10 is stored as 100000. Zero means no bound.
-type AmountRange struct{ Min, Max int64 }
+type AmountRange struct {
+	Min, Max int64
+	// Currency, if set, excludes all other currencies.
+	Currency string
+}
+
+// SetCurrency sets Currency from typed text, and reports whether that is empty or an ISO 4217 code.
+func (r *AmountRange) SetCurrency(text string) bool {
+	r.Currency = strings.ToUpper(strings.TrimSpace(text))
+	_, err := money.Exponent(r.Currency)
+	return r.Currency == "" || err == nil
+}
 
 // encode returns the JSON for the SQL parameter p_amounts, or nil for no filter. The JSON maps currency codes to the
 // range in that currency's minor units. Most currencies have two decimals. Those are not listed, and share the entry
@@ -28,6 +41,9 @@ func (r AmountRange) encode() *string {
 		if decimals != usual {
 			ranges[code] = r.inMinorUnits(decimals)
 		}
+	}
+	if r.Currency != "" {
+		ranges = map[string]string{"": "empty", r.Currency: cmp.Or(ranges[r.Currency], ranges[""])}
 	}
 	encoded, _ := json.Marshal(ranges) // strings cannot fail
 	return new(string(encoded))

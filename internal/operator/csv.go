@@ -46,7 +46,7 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 		if list == ListRefunds {
 			lines, head = d.Refunds, append(head, "reason", "outside the provider")
 		} else {
-			head = append(head, "awaiting money")
+			head = append(head, "awaiting money", "refunded", "shown as")
 		}
 		yes := map[bool]string{true: "yes"}
 		return writeCSV(ctx, out, lines, q, func(p PaymentLine) ([]string, []string) {
@@ -54,7 +54,7 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 			if list == ListRefunds {
 				rest = append(rest, csvexport.Text(p.Reason), yes[p.Manual])
 			} else {
-				rest = append(rest, yes[p.Submitted])
+				rest = append(rest, yes[p.Submitted], money.Format(p.Refunded, p.Currency), p.ShownAs)
 			}
 			return []string{
 				at(p.CreatedAt), p.Merchant, p.OrderID, p.ID, p.Status, p.Provider, orEmpty(p.Number), orEmpty(p.TradeNo), orEmpty(p.FailureCode),

@@ -138,7 +138,8 @@ func (d *Desk) Totals(ctx context.Context, list List, q Query) (Totals, error) {
 	}
 
 	until := cmp.Or(q.Until, time.Now().Add(time.Hour).Truncate(time.Hour))
-	if kind == "" || q.State == StateDisputed || q.Amounts != (AmountRange{}) || until.Sub(q.From) > maxSummarized {
+	isDerived := q.State == StateDisputed || q.State == stateRefunded || q.State == stateClosed
+	if kind == "" || isDerived || q.Amounts != (AmountRange{}) || until.Sub(q.From) > maxSummarized {
 		return Totals{}, nil
 	}
 	found, err := d.Summaries(ctx, q.Merchant, []time.Time{q.From, until})

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/payonce/payonce/internal/casetext"
 )
 
 // ErrCursor reports an invalid Query.After.
@@ -33,10 +35,16 @@ type Query struct {
 	Limit int
 }
 
+// These states of a payment refine the statuses succeeded and failed. See PaymentLine.ShownAs.
+const (
+	stateRefunded = "refunded"
+	stateClosed   = "closed"
+)
+
 // These are the values of Query.State for each list.
 var (
 	OrderStates   = []string{"pending", "processing", "paid", "partially_refunded", "refunded", "closed", StateDisputed}
-	PaymentStates = []string{"processing", "pending", "succeeded", "failed", "in_doubt", StateDisputed}
+	PaymentStates = []string{"processing", "pending", "succeeded", "failed", "in_doubt", StateDisputed, stateRefunded, stateClosed}
 	RefundStates  = []string{"processing", "pending", "succeeded", "failed", "in_doubt"}
 	CaseStates    = []string{"open", "resolved"}
 )
@@ -110,7 +118,24 @@ type PaymentLine struct {
 	Manual    bool `json:"manual,omitempty"`
 	// Reason is why a refund was made.
 	Reason string `json:"reason,omitempty"`
+	// Refunded is how much of a charge has been refunded.
+	Refunded int64 `json:"refunded,omitempty"`
+	// ShownAs is Status, except that a fully refunded charge is "refunded", and a replaced one is "closed".
+	ShownAs string `json:"shown_as"`
 	Purchase
+}
+
+// derive fills in the fields that follow from the others, so that pages, commands and exports agree.
+func (p *PaymentLine) derive() {
+	if p.ChargeID == nil {
+		p.Refunded = p.ChargeRefunded
+	}
+	switch p.ShownAs = p.Status; {
+	case p.Refunded >= p.Amount:
+		p.ShownAs = stateRefunded
+	case orEmpty(p.FailureCode) == casetext.Replaced:
+		p.ShownAs = stateClosed
+	}
 }
 
 const (
@@ -149,9 +174,13 @@ func (d *Desk) listMovements(ctx context.Context, doing, kind string, q Query) (
 	if err != nil {
 		return page, err
 	}
-	return page, addPurchases(ctx, d, page.Rows, func(m *PaymentLine) (PurchaseKey, *Purchase) {
+	err = addPurchases(ctx, d, page.Rows, func(m *PaymentLine) (PurchaseKey, *Purchase) {
 		return PurchaseKey{m.Merchant, m.OrderID, cmp.Or(orEmpty(m.ChargeID), m.ID)}, &m.Purchase
 	})
+	for i := range page.Rows {
+		page.Rows[i].derive()
+	}
+	return page, err
 }
 
 // fillPage queries until the page is full, the list ends or pageTime has passed.

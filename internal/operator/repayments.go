@@ -15,6 +15,19 @@ type Repayment struct {
 	// Amount is in minor units of the order's currency.
 	Amount        int64
 	Actor, Reason string
+	// Reversals is Order.CountReversals at the time of the operator's decision, or nil. It tells a new decision from a
+	// late repeat of an old one.
+	Reversals *int
+}
+
+// CountReversals returns how many of the order's repayments with this reference were reversed.
+func (o Order) CountReversals(reference string) (count int) {
+	for _, refund := range o.Refunds {
+		if refund.Origin == OriginManual && refund.Status == "failed" && orEmpty(refund.TradeNo) == reference {
+			count++
+		}
+	}
+	return count
 }
 
 // RepaymentResult is the result of RecordRepayment or ReverseRepayment. The SQL functions that they call document the
@@ -31,12 +44,23 @@ type RepaymentResult struct {
 func (r RepaymentResult) IsRecorded() bool { return r.Outcome == "recorded" || r.Outcome == "exists" }
 
 // RecordRepayment stores a repayment as a successful refund of the order. It moves no money.
-func (d *Desk) RecordRepayment(ctx context.Context, order Order, r Repayment) (result RepaymentResult, err error) {
-	err = d.db.QueryRow(ctx, `
+func (d *Desk) RecordRepayment(ctx context.Context, order Order, r Repayment) (RepaymentResult, error) {
+	return d.recordRepayment(ctx, order, r, false)
+}
+
+// CheckRepayment returns the outcome that RecordRepayment would have now, and changes nothing.
+func (d *Desk) CheckRepayment(ctx context.Context, order Order, r Repayment) (RepaymentResult, error) {
+	return d.recordRepayment(ctx, order, r, true)
+}
+
+func (d *Desk) recordRepayment(ctx context.Context, order Order, r Repayment, isDryRun bool) (RepaymentResult, error) {
+	var result RepaymentResult
+	err := d.db.QueryRow(ctx, `
 		SELECT payments.operator_record_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
-		       p_amount => $4::bigint, p_actor => $5::text, p_reason => $6::text)`,
-		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason).Scan(&result)
-	if err == nil {
+		       p_amount => $4::bigint, p_actor => $5::text, p_reason => $6::text, p_reversals => $7::int,
+		       p_dry_run => $8::boolean)`,
+		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, isDryRun).Scan(&result)
+	if err == nil && !isDryRun {
 		err = d.awaitWitness(ctx)
 	}
 	return result, wrapError("record the repayment", err)
@@ -54,8 +78,8 @@ func (d *Desk) IsRefundReplaced(ctx context.Context, order Order, refundID strin
 func (d *Desk) ReverseRepayment(ctx context.Context, order Order, r Repayment) (result RepaymentResult, err error) {
 	err = d.db.QueryRow(ctx, `
 		SELECT payments.operator_reverse_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
-		       p_actor => $4::text, p_reason => $5::text)`,
-		order.Merchant, order.ID, r.Reference, r.Actor, r.Reason).Scan(&result)
+		       p_actor => $4::text, p_reason => $5::text, p_reversals => $6::int)`,
+		order.Merchant, order.ID, r.Reference, r.Actor, r.Reason, r.Reversals).Scan(&result)
 	if err == nil {
 		err = d.awaitWitness(ctx)
 	}

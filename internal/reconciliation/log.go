@@ -106,12 +106,23 @@ func (m logRow) amounts() ([]string, error) {
 	}, err
 }
 
+// formatAllFees returns the row's share of the report's fees. A fee that has a line of its own is in that line's
+// amount, and not in its Fee.
+func (m logRow) formatAllFees() string {
+	fees := m.Fee
+	if m.Kind == string(statements.Fee) {
+		settled, _ := statements.FromMinor(money.Money{Amount: m.Settled, Currency: m.FeeIn}) // amounts reports the error
+		fees -= settled
+	}
+	return fees.Text(m.FeeIn)
+}
+
 // WriteLogCSV exports a period as CSV, with one row for each of our movements, followed by totals and adjustments.
 func (b *Books) WriteLogCSV(ctx context.Context, out io.Writer, period statements.Period) error {
 	sheet, err := csvexport.New(out, slices.Concat([]string{
 		"row", "day", "time", "provider", "kind", "order", "payonce number", "number at the provider", "provider's number",
 		"refund number", "in a statement", "difference", "currency", "fee currency", "lines",
-	}, logAmountNames, []string{"merchant", "account"})...)
+	}, logAmountNames, []string{"merchant", "account", "all fees"})...)
 	if err != nil {
 		return err
 	}
@@ -130,7 +141,8 @@ func (b *Books) WriteLogCSV(ctx context.Context, out io.Writer, period statement
 		}
 		return sheet.Row(
 			[]string{m.Type, day, at, m.Provider, m.Kind, m.OrderID, m.MovementID, m.Number, m.TradeNo, m.RefundNo, booked, m.Difference, m.Currency, m.FeeIn},
-			slices.Concat([]string{strconv.FormatInt(m.Lines, 10)}, amounts, []string{csvexport.Text(m.Merchant), csvexport.Text(m.Account)})...)
+			slices.Concat([]string{strconv.FormatInt(m.Lines, 10)}, amounts,
+				[]string{csvexport.Text(m.Merchant), csvexport.Text(m.Account), m.formatAllFees()})...)
 	})
 	return cmp.Or(err, sheet.End())
 }
@@ -146,7 +158,7 @@ func (b *Books) WriteLogJSON(ctx context.Context, out io.Writer, period statemen
 		o := object{
 			"row": m.Type, "provider": m.Provider, "account": m.Account, "merchant": m.Merchant, "kind": m.Kind, "order_id": m.OrderID,
 			"movement_id": m.MovementID, "number": m.Number, "trade_no": m.TradeNo, "refund_no": m.RefundNo, "difference": m.Difference,
-			"lines": m.Lines, "currency": m.Currency, "fee_currency": m.FeeIn,
+			"lines": m.Lines, "currency": m.Currency, "fee_currency": m.FeeIn, "all_fees": m.formatAllFees(),
 		}
 		if !m.Day.IsZero() {
 			o["day"] = m.Day.Format(time.DateOnly)

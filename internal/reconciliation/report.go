@@ -50,6 +50,7 @@ type AccountReport struct {
 	OpenDays map[string][]time.Time
 
 	since                                         time.Time
+	awaitedDays                                   []time.Time
 	complete, fundsComplete, balanceDays, matched []time.Time
 	transitSums                                   []transitSum
 	sums                                          []sumRow
@@ -78,6 +79,30 @@ func (a *AccountReport) Reconciled() bool {
 // Reconciled reports whether there are statements and every account is reconciled.
 func (r Report) Reconciled() bool {
 	return len(r.Accounts) > 0 && !slices.ContainsFunc(r.Accounts, func(a *AccountReport) bool { return !a.Reconciled() })
+}
+
+// AgreedUntil returns the day up to which everything agrees, if the period has not ended yet. It is zero if the period
+// has ended, has a discrepancy, or has no such day. isCurrent means that no later statement can be expected yet.
+func (r Report) AgreedUntil() (day time.Time, isCurrent bool) {
+	isUnfinished := slices.ContainsFunc(r.Accounts, func(a *AccountReport) bool { return a.Unfinished })
+	day, isCurrent = r.Period.Last, true
+	var complete []time.Time
+	for _, a := range r.Accounts {
+		if !isUnfinished || a.Differs() || a.hasOnlyForeignLines() {
+			return time.Time{}, false
+		}
+		gaps := slices.Concat(a.MissingDays, a.MissingFundsDays, a.awaitedDays, []time.Time{today(a.Provider)})
+		gap := slices.MinFunc(gaps, time.Time.Compare)
+		if !gap.After(day) {
+			day = gap.AddDate(0, 0, -1)
+		}
+		isCurrent = isCurrent && !gap.Before(today(a.Provider).AddDate(0, 0, -1))
+		complete = append(complete, a.complete...)
+	}
+	if !slices.ContainsFunc(complete, day.Equal) {
+		return time.Time{}, false
+	}
+	return day, isCurrent
 }
 
 type statusRow struct {
@@ -172,6 +197,7 @@ func (a *AccountReport) addFact(row statusRow) error {
 	case "opening", "closing":
 		return a.addBalance(row)
 	default:
+		a.awaitedDays = append(a.awaitedDays, row.Day)
 		a.Awaited = append(a.Awaited, Awaited{Kind: row.Fact, Currency: row.Currency, Sum: Sum{row.Lines, row.Amount}})
 	}
 	return nil

@@ -30,7 +30,9 @@ DECLARE
     -- can skip the other refunds without fetching them.
     c_read  CONSTANT int := 5000;
     c_apart CONSTANT int := 1000;
-    v_apart boolean := p_kind = 'refund' OR coalesce(p_status = 'failed', false);
+    v_status text := CASE WHEN p_status = 'refunded' THEN 'succeeded' WHEN p_status = 'closed' THEN 'failed'
+                          ELSE nullif(p_status, 'disputed') END;
+    v_apart boolean := p_kind = 'refund' OR coalesce(v_status = 'failed', false);
     v_read  int := CASE
         WHEN num_nonnulls(p_merchant, nullif(p_status, 'failed'), p_provider, p_amounts) = 0 THEN p_limit
         ELSE greatest(CASE WHEN v_apart THEN c_apart ELSE c_read END, p_limit) END;
@@ -39,6 +41,7 @@ DECLARE
     v_of    text;
     v_last  jsonb;
     v_rows  jsonb;
+    v_ids   text[];
 BEGIN
     IF p_kind IS NULL OR p_kind NOT IN ('charge', 'refund') THEN
         RAISE EXCEPTION 'p_kind must be charge or refund' USING ERRCODE = 'IK014';
@@ -78,10 +81,25 @@ BEGIN
         v_of := v_of || format(' LIMIT %s', v_read);
     END IF;
 
+    IF p_status = 'closed' THEN
+        v_key := v_key || ' AND m.failure_code = ''replaced''';
+    ELSIF p_status = 'refunded' THEN
+        -- These are separate statements, because Citus cannot join a limited subquery to the shards row by row.
+        EXECUTE format('SELECT array_agg(m.order_id) FROM (%s) AS m WHERE %s', v_of, v_key) INTO v_ids;
+        SELECT array_agg(r.of_id) INTO v_ids
+          FROM (SELECT b.of_id
+                  FROM payments.movements AS b
+                  JOIN payments.movements AS c ON c.merchant = b.merchant AND c.movement_id = b.of_id
+                 WHERE b.order_id = ANY (v_ids) AND (b.kind = 'refund' AND b.status = 'succeeded') IS TRUE
+                 GROUP BY b.merchant, b.of_id, c.amount
+                HAVING sum(b.amount) >= c.amount) AS r;
+        v_key := v_key || format(' AND m.movement_id = ANY (%L::text[])', v_ids);
+    END IF;
+
     EXECUTE format($query$
         SELECT jsonb_agg(to_jsonb(r.*))
           FROM (SELECT coalesce(m.retry_of, m.movement_id) AS id, m.movement_id, m.order_id, m.merchant, m.status, m.provider, m.method,
-                       m.amount, m.currency, m.number, m.trade_no, m.of_id AS charge_id, m.failure_kind, m.failure_code, m.failure_message,
+                       m.attempt, m.amount, m.currency, m.number, m.trade_no, m.of_id AS charge_id, m.failure_kind, m.failure_code, m.failure_message,
                        m.created_at, m.updated_at, m.submitted AND m.status = 'pending' AS submitted, m.origin = 'manual' AS manual,
                        m.reason, CASE WHEN m.kind = 'refund' THEN m.metadata END AS metadata
                   FROM (%s) AS m
@@ -90,9 +108,12 @@ BEGIN
                    AND ($6 IS NULL OR m.amount::bigint <@ coalesce($6 ->> m.currency, $6 ->> '')::int8range)
                  ORDER BY %s
                  LIMIT $5) AS r
-        $query$, v_of, v_key, v_order) INTO v_rows USING p_kind, p_merchant, nullif(p_status, 'disputed'), p_provider, p_limit, p_amounts;
+        $query$, v_of, v_key, v_order) INTO v_rows USING p_kind, p_merchant, v_status, p_provider, p_limit, p_amounts;
     IF jsonb_array_length(v_rows) = p_limit THEN
         v_last := jsonb_build_object('at', v_rows -> -1 -> 'created_at', 'id', v_rows -> -1 -> 'movement_id');
+    END IF;
+    IF v_rows @> '[{"manual": true}]' THEN
+        v_rows := payments.add_repayment_reasons(p_rows => v_rows);
     END IF;
     RETURN jsonb_build_object('rows', coalesce(v_rows, '[]'), 'next', v_last);
 END;

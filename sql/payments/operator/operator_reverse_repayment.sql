@@ -3,7 +3,14 @@
 -- a refund_failed event and a case of the same name opens.
 --
 -- Locks: the order, then its movements.
-CREATE OR REPLACE FUNCTION payments.operator_reverse_repayment(p_merchant text, p_order_id text, p_reference text, p_actor text, p_reason text)
+CREATE OR REPLACE FUNCTION payments.operator_reverse_repayment(
+    p_merchant  text,
+    p_order_id  text,
+    p_reference text,
+    p_actor     text,
+    p_reason    text,
+    p_reversals int DEFAULT NULL
+)
 RETURNS jsonb
 LANGUAGE plpgsql
 VOLATILE
@@ -13,6 +20,7 @@ SET enable_seqscan = off
 SET lock_timeout = '2s'
 AS $function$
 DECLARE
+    v_skipped  int := coalesce(p_reversals, 0);
     v_row      payments.movements;
     v_evidence payments.evidence;
 BEGIN
@@ -25,7 +33,9 @@ BEGIN
     PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     SELECT * INTO v_row
       FROM payments.movements AS m
-     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.origin = 'manual' AND m.trade_no = btrim(p_reference)) IS TRUE;
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.origin = 'manual' AND m.trade_no = btrim(p_reference)) IS TRUE
+     ORDER BY (m.status = 'failed') = (p_reversals IS NULL), m.created_at
+    OFFSET v_skipped LIMIT 1;
     IF v_row.status IS DISTINCT FROM 'succeeded' THEN
         PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim
         RETURN jsonb_build_object('outcome', CASE WHEN v_row.status IS NULL THEN 'gone' ELSE 'exists' END,
@@ -40,6 +50,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.operator_reverse_repayment(text, text, text, text, text) IS
+COMMENT ON FUNCTION payments.operator_reverse_repayment(text, text, text, text, text, int) IS
 'For operators: records that the repayment with p_reference did not reach the buyer, journalled as operator_reverse_repayment.
-"outcome" is recorded; exists, if it was reversed before; or gone, if the order has no such repayment. Raises IK014 for arguments out of range.';
+"outcome" is recorded; exists, if it was reversed before; or gone, if the order has no such repayment. Raises IK014 for arguments out of range.
+p_reversals: how many reversals of this reference the caller has seen. With it, a late repeat spares a corrected record.';

@@ -33,7 +33,8 @@ BEGIN
         p_detail => jsonb_strip_nulls(jsonb_build_object(
             'refund_id', v_id, 'trade_no', p_refund.trade_no, 'amount', p_refund.amount,
             'failure_code', p_code,
-            'announced', v_announced, 'manual', nullif(p_kind = 'refunded_twice' AND p_refund.origin = 'manual', false))));
+            'announced', v_announced,
+            'manual', nullif(p_refund.origin = 'manual' AND (p_kind = 'refunded_twice' OR p_refund.retry_of IS NULL), false))));
 END;
 $function$;
 
