@@ -30,6 +30,7 @@ that is due and records the result. It can move money: it sends queued refunds,
 and closes or cancels payments that have expired or were replaced. It never
 charges a buyer. serve does the same continuously; both may run at once. It follows
 the policy of the server that started last, such as its --second-payment.
+It also asks the providers about disputes whose webhooks were missed.
 
 The providers are configured by the environment and --merchants, as for serve. Beside ` + "`payonce dev`" + `
 they are its simulated ones.`,
@@ -44,7 +45,9 @@ they are its simulated ones.`,
 				return err
 			}
 			defer done()
-			found, err := reconciler.New(service, nil, api.Stored, newWarningLog()).Once(cmd.Context())
+			round := reconciler.New(service, nil, api.Stored, newWarningLog())
+			found, err := round.Once(cmd.Context())
+			round.CheckDisputes(cmd.Context(), 0)
 			return errors.Join(printInquiries(cmd, found), err, service.CheckWorkers())
 		},
 	}

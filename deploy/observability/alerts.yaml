@@ -137,6 +137,15 @@ groups:
           summary: "{{ $value | humanizePercentage }} of the calls of {{ $labels.provider }} fail."
           runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceproviderfailing
 
+      - alert: PayonceAccountRefused
+        expr: |
+          sum by (job, provider) (increase(payonce_account_refusals_total[30m])) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.provider }} refuses charges because of your account or its settings."
+          runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceaccountrefused
+
       - alert: PayonceNotificationsFailing
         expr: |
           sum by (job, provider) (rate(payonce_webhooks_total{result="notification_failed"}[5m])) > 0

@@ -331,6 +331,25 @@ tests:
               summary: "33.33% of the calls of alipay fail."
               runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceproviderfailing
 
+  - name: "PayonceAccountRefused: One refusal is enough, because a small shop has few sales."
+    interval: 1m
+    input_series:
+      - series: 'payonce_account_refusals_total{job="payonce",instance="a",provider="alipay"}'
+        values: '0x5 1x60'
+      - series: 'payonce_account_refusals_total{job="payonce",instance="a",provider="stripe"}'
+        values: '0x65'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PayonceAccountRefused
+        exp_alerts:
+          - exp_labels: {severity: page, job: payonce, provider: alipay}
+            exp_annotations:
+              summary: "alipay refuses charges because of your account or its settings."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceaccountrefused
+      - eval_time: 50m
+        alertname: PayonceAccountRefused
+        exp_alerts: []
+
   - name: "PayonceNotificationsFailing"
     interval: 1m
     input_series:

@@ -154,13 +154,13 @@ func TestCodeRunsOutFF44(t *testing.T) {
 	require.Equal(t, []string{"2c2p charge"}, b.charged())
 }
 
-// FF-45: the first card payment is declined. The buyer tries again, but leaves 2C2P's page without paying. The buyer
+// FF-45: the first payment is declined. The buyer tries a card, but leaves 2C2P's page without paying. The buyer
 // then reopens that page from the shop, and pays.
 func TestDeclinedFF45(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")
-	require.NoError(t, b.simulator.Arm(pspsim.Fault{Provider: "2c2p", Op: "charge", Fault: "decline"}))
-	b.pays("2c2p", 1)
+	require.NoError(t, b.simulator.Arm(pspsim.Fault{Provider: "wechat", Op: "charge", Fault: "decline"}))
+	b.pays("wechat", 1)
 	b.reads("Nothing was paid")
 	b.pays("2c2p", 1)
 	waits := chromedp.WaitVisible(chromedp.CSS("#state[data-state=waiting]"))

@@ -324,6 +324,20 @@ func TestChangedSubscriptionIsChargedOnce(t *testing.T) {
 	require.Equal(t, map[string][]string{orderID(2): {"insufficient_funds"}, orderID(3): {"insufficient_funds"}}, declines)
 }
 
+func TestSuspendedAccountCostsNoAttempt(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, goodCard)
+	s.simulator.SuspendAccount("stripe", true)
+	require.ErrorContains(t, s.run(t.Context(), apiKey), "has no result yet")
+
+	s.simulator.SuspendAccount("stripe", false)
+	s.finish()
+	statuses, declines := s.sql("")
+	require.Empty(t, declines)
+	require.Equal(t, map[string]string{orderID(0): "paid"}, statuses)
+	require.Equal(t, map[string]int{orderID(0): 1}, s.countPayments())
+}
+
 func TestWrongExpiryIsReportedAndStaysDue(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, goodCard)

@@ -70,8 +70,11 @@ func TestCardRejectionKeepsItsCode(t *testing.T) {
 		for _, code := range pspsim.CardRejections(p.provider, "charge") {
 			require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "charge", Fault: "decline", Code: code}))
 			status := http.StatusPaymentRequired
-			if code == "9010" { // the currency is invalid
+			switch code {
+			case "9010": // the currency is invalid
 				status = http.StatusBadRequest
+			case "9059": // the account lacks the payment channel
+				status = http.StatusBadGateway
 			}
 			p.expect(p.tap(code), status, "provider_code", code)
 		}

@@ -75,7 +75,8 @@ var problemByOutcome = map[guard.Outcome]httpserver.Kind{
 	payments.Released: httpserver.NewKind("provider_unavailable", http.StatusServiceUnavailable, "The provider could not be used; no money moved", httpserver.RetrySameKey).
 		Says("Retry with the same key in a moment, or offer another payment method for the same order."),
 	payments.Rejected: httpserver.NewKind("provider_rejected", http.StatusBadGateway, "The provider would not take the request; no money moved", httpserver.RetrySameKey).
-		Says("The provider's rate limit was reached, or its settings are wrong: the server's log has its code. Retry with the same key."),
+		Says("The provider's rate limit was reached, or it refuses your account or its settings. " +
+			"The server's log has its message. Retry with the same key."),
 	payments.LeftInDoubt: httpserver.NewKind("outcome_unknown", http.StatusGatewayTimeout, "Whether the money moved is not known yet; the retry will ask the provider", httpserver.RetrySameKey).
 		Says("Retry with the same key. With a new key the money could move twice."),
 }

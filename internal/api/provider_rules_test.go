@@ -16,15 +16,15 @@ import (
 func TestPermanentRejectionKeepsItsCode(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, walletMethods, func(t *testing.T, p *purchase) {
-		reject := func(op string, send func(idempotencyKey string) answer) {
+		reject := func(op string, status int, send func(idempotencyKey string) answer) {
 			for _, code := range pspsim.WalletRejections(p.provider, op) {
 				require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: op, Fault: "decline", Code: code}))
-				p.expect(send(code), http.StatusPaymentRequired, "provider_code", code)
+				p.expect(send(code), status, "provider_code", code)
 			}
 		}
-		reject("charge", p.tap)
+		reject("charge", http.StatusBadGateway, p.tap)
 		p.complete()
-		reject("refund", func(idempotencyKey string) answer { return p.refund(idempotencyKey, "") })
+		reject("refund", http.StatusPaymentRequired, func(idempotencyKey string) answer { return p.refund(idempotencyKey, "") })
 	})
 }
 

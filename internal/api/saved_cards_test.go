@@ -301,3 +301,22 @@ func TestSavedCardFieldsAreChecked(t *testing.T) {
 	p.fields = renewal
 	p.expect(p.tap("k1"), http.StatusCreated, "status", "succeeded")
 }
+
+func TestSlowCardPaysItsCancelledOrderWhicheverMessageIsFirst(t *testing.T) {
+	t.Parallel()
+	for _, first := range []string{"webhook", "query"} {
+		t.Run(first, func(t *testing.T) {
+			t.Parallel()
+			p := newRenewal(t, "pm_card_indiaRecurringMandateSetupAndRenewalsSuccess")
+			p.expect(p.tap("k1"), http.StatusCreated, "awaiting_funds", true)
+			p.cancel()
+			if p.act("debit_succeeds"); first == "query" {
+				p.reconcile()
+			} else {
+				p.deliver(p.takeWebhooks())
+			}
+			p.expectOrder("status", "paid")
+			p.expectCases()
+		})
+	}
+}

@@ -53,6 +53,20 @@ func TestPortalRefundOfAnExtraPaymentWaitsForItsLookUp(t *testing.T) {
 	})
 }
 
+func TestPortalRefundOfAPaymentAfterTheCloseWaitsForItsLookUp(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, walletMethods, func(t *testing.T, p *purchase) {
+		began := time.Now()
+		p.start()
+		p.fail("close", "error_before", 1)
+		p.cancel()
+		p.actAndReport("pay")
+		require.NoError(t, p.simulator.RefundInWalletDashboard(p.provider, "order1", 1000))
+		p.fetchWalletStatements(began)
+		p.expectCases("paid_after_close")
+	})
+}
+
 func TestStatementsAgreeWithPaymentCodes(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

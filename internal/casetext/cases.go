@@ -333,8 +333,8 @@ var cases = map[string]advice{
 			"{provider}[ {day}]的账单中有一笔退款[{amount}]，并非在本系统发起。",
 		},
 		i18n.Text{
-			"Somebody probably refunded it in {portal}. If it returns an extra payment, the order is still paid. Otherwise stop the delivery, or ask who did it and why.",
-			"可能有人在{portal}操作了退款。如果退回的是多付的款项，订单仍为已支付；否则请暂停发货，并向经办人确认原因。",
+			"Somebody probably refunded it in {portal}. If it returns an extra payment, the order is not affected. Otherwise stop the delivery, or ask who did it and why.",
+			"可能有人在{portal}操作了退款。如果退回的是多付的款项，订单不受影响；否则请暂停发货，并向经办人确认原因。",
 		},
 	},
 	"missing_refund": {

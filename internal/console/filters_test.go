@@ -19,6 +19,7 @@ func TestPaymentsAreFilteredAndExportedAsTheyAreShown(t *testing.T) {
 	h := setupSimulated(t, console.Access{Password: password}, pgtest.New(t), pspsim.Options{Buyer: pspsim.BuyerWaits})
 	ann := h.ann()
 	require.Equal(t, http.StatusCreated, h.charge("wallet", "tea-switched"))
+	h.simulator.SetBuyer(pspsim.BuyerAtOnce)
 	for order, currency := range map[string]string{"tea-switched": "CNY", "tea-all": "USD", "tea-part": "JPY"} {
 		const body = `{"order_id":%q,"provider":"stripe","amount":1050,"currency":%q,"payment_method":"pm_card_visa"}`
 		require.Equal(t, http.StatusCreated, h.post("/v1/charges", order, fmt.Sprintf(body, order, currency)))

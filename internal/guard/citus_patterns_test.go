@@ -16,7 +16,7 @@ const shardedTable = `(?:guard\.(?:idempotency_keys|operator_log)|payments\.(?:o
 var (
 	usesShards    = regexp.MustCompile(`\b(?:FROM|JOIN|UPDATE|INTO)\s+` + shardedTable + `(?:\s+AS\s+(\w+))?`)
 	writesShards  = regexp.MustCompile(`\b(?:DELETE\s+FROM|UPDATE|INSERT\s+INTO)\s+` + shardedTable)
-	usesLocal     = regexp.MustCompile(`\b(?:FROM|JOIN|UPDATE|INTO)\s+payments\.(?:statement\w+|api_keys|summaries|recoveries|recovery_lists|servers|installation|reference_lookups)\s`)
+	usesLocal     = regexp.MustCompile(`\b(?:FROM|JOIN|UPDATE|INTO)\s+payments\.(?:statement\w+|api_keys|summaries|dispute_checks|recoveries|recovery_lists|servers|installation|reference_lookups)\s`)
 	locksRows     = regexp.MustCompile(`\b(?:UPDATE|DELETE)\b`)
 	namesMerchant = regexp.MustCompile(`\b(?:merchant|scope) = [pv]_|\bON CONFLICT\b`)
 	simpleCase    = regexp.MustCompile(`\bCASE\s+[a-z(]`)

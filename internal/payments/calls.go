@@ -3,6 +3,7 @@ package payments
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/payonce/payonce/internal/clock"
@@ -51,7 +52,11 @@ func (s *Service) logResult(ctx context.Context, m Movement, operation string, r
 	if result.Message != "" {
 		fields = append(fields, "provider_message", fmt.Sprintf("%.300s", result.Message))
 	}
-	s.log.InfoContext(ctx, "provider responded", fields...)
+	level := slog.LevelInfo
+	if result.MerchantFault {
+		level, fields = slog.LevelError, append(fields, "account", m.Account)
+	}
+	s.log.Log(ctx, level, "provider responded", fields...)
 	return result
 }
 

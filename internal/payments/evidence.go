@@ -54,6 +54,7 @@ type evidence struct {
 	Undelivered    bool            `json:"undelivered,omitempty"`
 	DisputeID      text            `json:"dispute_id,omitempty"`
 	DisputeAmount  int64           `json:"dispute_amount,omitempty"`
+	Reinstated     int64           `json:"reinstated,omitempty"`
 	RespondBy      time.Time       `json:"respond_by,omitzero"`
 	ReportedAt     time.Time       `json:"reported_at,omitzero"`
 	Code           text            `json:"code,omitempty"`

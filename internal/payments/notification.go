@@ -49,7 +49,7 @@ func (s *Service) ApplyNotification(ctx context.Context, account, provider strin
 		RefundNumber: text(n.RefundID), RefundTradeNo: text(n.RefundTradeNo), RefundAmount: n.Refunded.Amount, RefundedTotal: n.RefundedTotal.Amount,
 		DisputeID: text(n.DisputeID), DisputeAmount: n.Disputed.Amount, RespondBy: n.RespondBy, ReportedAt: n.ReportedAt,
 	}
-	e.OtherIDs, e.SavedMethod = texts(n.OtherIDs), text(n.SavedMethod)
+	e.OtherIDs, e.SavedMethod, e.Reinstated = texts(n.OtherIDs), text(n.SavedMethod), n.Reinstated.Amount
 	if n.Money.Currency != "" {
 		e.Amount = &n.Money.Amount
 	}

@@ -6,6 +6,7 @@ import (
 
 	"go.opentelemetry.io/otel/codes"
 
+	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 	"github.com/payonce/payonce/internal/telemetry/tracing"
@@ -19,9 +20,10 @@ type instrumented struct {
 	throttle *throttle
 }
 
-func (s *Service) instrument(providers []psp.Provider) map[string]psp.Provider {
-	byName := make(map[string]psp.Provider, len(providers))
-	for _, provider := range providers {
+func (s *Service) instrument(adapters []psp.Provider) map[string]psp.Provider {
+	byName := make(map[string]psp.Provider, len(adapters))
+	for _, provider := range adapters {
+		s.metrics.AccountRefusals(provider.Name()) // The series starts at zero, so that an alert sees the first refusal.
 		byName[provider.Name()] = instrumented{provider, s.metrics, newThrottle(provider.Policy())}
 	}
 	return byName
@@ -48,7 +50,13 @@ func (c instrumented) count(ctx context.Context, operation string, call func(con
 
 // Charge implements psp.Provider.
 func (c instrumented) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
-	return c.call(ctx, "charge", func(ctx context.Context) psp.Result { return c.Provider.Charge(ctx, request) })
+	return c.call(ctx, "charge", func(ctx context.Context) psp.Result {
+		result := providers.Describe(c.Name()).ScreenDecline(c.Provider.Charge(ctx, request), c.DebitsDirectly(request))
+		if result.MerchantFault {
+			c.metrics.AccountRefusals(c.Name()).Inc()
+		}
+		return result
+	})
 }
 
 // Query implements psp.Provider.

@@ -82,3 +82,22 @@ func (a Account) checkStripeRequest(r *http.Request) (refusal answer, ok bool) {
 	}
 	return answer{}, true
 }
+
+// SuspendAccount makes a provider refuse all new charges of the merchant, or accept them again.
+func (s *Simulator) SuspendAccount(provider string, isSuspended bool) {
+	if isSuspended {
+		s.suspended.Store(provider, true)
+	} else {
+		s.suspended.Delete(provider)
+	}
+}
+
+// refusePausedAccount has the messages from github.com/opencollective/opencollective/issues/8564 and 5997.
+func (r stripeRequest) refusePausedAccount() answer {
+	problem := stripeInvalid("", "", "Your account cannot currently make live charges.")
+	if len(r.types()) > 0 {
+		problem = stripeInvalid("payment_method_types", "", "All types provided in payment_method_types are invalid. "+
+			"Please ensure the provided types are activated in your dashboard.")
+	}
+	return stripeFailure(http.StatusBadRequest, *problem)
+}

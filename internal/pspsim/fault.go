@@ -187,6 +187,8 @@ type call struct {
 	// systemError builds the provider's response to an internal failure, and refused builds its permanent
 	// rejection.
 	systemError, refused func() answer
+	// suspended rejects a charge because the merchant's account may not take money.
+	suspended func() answer
 	// lowBalance rejects a refund because the merchant's balance is too low. If it is nil, c.refused is called
 	// instead.
 	lowBalance func() answer
@@ -214,6 +216,9 @@ func (s *Simulator) respond(w http.ResponseWriter, r *http.Request, c call) {
 // perform runs a call and applies the fault that is armed for it. If cut is true, the connection must be dropped
 // instead of sending the response.
 func (s *Simulator) perform(c call) (a answer, cut bool) {
+	if _, isSuspended := s.suspended.Load(c.provider); isSuspended && (c.op == opCharge || c.op == "create") {
+		return c.suspended(), false
+	}
 	fault := s.takeFault(c.provider, c.op)
 	if s.options.Driver != nil {
 		s.options.Driver.Observe(c.provider, c.op, fault.Fault)

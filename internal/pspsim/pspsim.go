@@ -57,6 +57,9 @@ type Options struct {
 
 // Simulator is all simulated providers with one ledger.
 type Simulator struct {
+	// suspended holds the names of the providers at which the merchant may not take money.
+	suspended sync.Map
+
 	options   Options
 	client    *http.Client
 	providers map[string]provider

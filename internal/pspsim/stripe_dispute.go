@@ -38,6 +38,10 @@ type stripeDispute struct {
 // stripeRespondTime is how long the merchant has to respond to a dispute (docs.stripe.com/disputes/responding).
 const stripeRespondTime = 7 * 24 * time.Hour
 
+// actPartlyWon loses a dispute, except that the merchant gets back what it had refunded before
+// (support.stripe.com/questions/dispute-for-full-charge-amount-after-a-partial-refund-was-issued).
+const actPartlyWon = "dispute_partly_won"
+
 // stripeDisputeSteps are the actions that move a dispute from one status to another. An empty status means that there
 // is no dispute yet. withdrawn is true if, after the step, the disputed money is out of the merchant's balance.
 // Two actions end in the status "prevented": dispute_prevented repays the buyer, and dispute_blocked does not.
@@ -51,12 +55,21 @@ var stripeDisputeSteps = map[string]struct {
 	"dispute":           {[]string{"", stripeInquiry}, stripeChargeback, true},
 	"dispute_won":       {[]string{stripeChargeback, "lost"}, "won", false},
 	"dispute_lost":      {[]string{stripeChargeback}, "lost", true},
+	actPartlyWon:        {[]string{stripeChargeback, "lost"}, "lost", true},
 	"dispute_prevented": {[]string{"", stripeChargeback}, "prevented", true},
 	"dispute_blocked":   {[]string{"", stripeChargeback}, "prevented", false},
 }
 
 // chargedBack reports whether a dispute has withdrawn the money from the merchant, and has not returned it.
-func (i *stripeIntent) chargedBack() bool { return i.dispute != nil && len(i.dispute.funds) == 1 }
+func (i *stripeIntent) chargedBack() bool { return i.dispute != nil && i.dispute.cost() > 0 }
+
+// cost returns what the dispute has withdrawn, less what it has returned.
+func (d *stripeDispute) cost() (total int64) {
+	for _, moved := range d.funds {
+		total -= moved.amount
+	}
+	return total
+}
 
 // actDispute takes one step of a dispute, if its status allows that, and sends the events.
 func (a *stripeAPI) actDispute(i *stripeIntent, name string) bool {
@@ -69,24 +82,33 @@ func (a *stripeAPI) actDispute(i *stripeIntent, name string) bool {
 	}
 	now := clock.Now()
 	step, dispute := stripeDisputeSteps[name], cmp.Or(i.dispute, &stripeDispute{at: now})
-	if !slices.Contains(step.from, dispute.status) {
+	if !slices.Contains(step.from, dispute.status) || len(dispute.funds) > 1 { // Stripe lists at most two bookings.
 		return false
+	}
+	var cost int64
+	if step.withdrawn {
+		cost = i.amount
+	}
+	if name == actPartlyWon {
+		if cost -= i.refunded(); cost <= 0 || cost == i.amount {
+			return false
+		}
 	}
 	var kinds []string
 	if i.dispute == nil {
 		kinds = append(kinds, eventDisputed)
 	}
-	i.dispute, dispute.status, dispute.changedAt = dispute, step.to, now
-	if step.to != stripeInquiry && step.to != stripeChargeback {
+	if step.to != stripeInquiry && step.to != stripeChargeback && step.to != dispute.status {
 		kinds = append(kinds, eventDisputeEnded)
 	}
-	if step.withdrawn != i.chargedBack() {
-		moved, kind := booking{trade: i.trade, kind: "dispute_won", at: now, amount: i.amount}, eventReinstated
-		if step.withdrawn {
-			moved.kind, moved.amount, kind = bookedDispute, -i.amount, eventWithdrawn
+	i.dispute, dispute.status, dispute.changedAt = dispute, step.to, now
+	if change := dispute.cost() - cost; change != 0 {
+		moved, kind := booking{trade: i.trade, kind: bookedDisputeWon, at: now, amount: change}, eventReinstated
+		if change < 0 {
+			moved.kind, kind = bookedDispute, eventWithdrawn
 		}
 		dispute.funds, kinds = append(dispute.funds, moved), append(kinds, kind)
-		a.record(i.trade, moved.kind, i.amount, now)
+		a.record(i.trade, moved.kind, max(change, -change), now)
 	}
 	for _, kind := range kinds {
 		a.announce(i.trade, event{kind: kind})

@@ -75,9 +75,10 @@ func (a *twoctwopAPI) authentic(op string, do func(twoctwopClaims) answer) http.
 		}
 		a.respond(w, r, call{
 			provider: twoctwopName, op: op, systemError: a.refusal("0999", "System error"),
-			refused:  a.refusal("9059", "Payment channel unauthorized"),
-			rejected: func(code string) answer { return a.refusal(code, "Request rejected")() },
-			do:       func() answer { return do(claims) },
+			refused:   a.refusal("9059", "Payment channel unauthorized"),
+			suspended: a.refusal("9059", "Payment channel unauthorized"),
+			rejected:  func(code string) answer { return a.refusal(code, "Request rejected")() },
+			do:        func() answer { return do(claims) },
 		})
 	}
 }

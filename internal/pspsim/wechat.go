@@ -41,7 +41,7 @@ type wechatAPI struct {
 
 func (a *wechatAPI) routes(mux *http.ServeMux) {
 	refusals := map[string]func() answer{
-		opCharge: a.error(http.StatusForbidden, "NO_AUTH", "此商家的收款功能已被限制"),
+		opCharge: a.error(http.StatusForbidden, "ACCOUNT_ERROR", "账号异常"),
 		opRefund: a.error(http.StatusForbidden, "NOT_ENOUGH", "基本账户余额不足，请充值后重新发起"),
 	}
 	handle := func(pattern, op string, do func(wechatRequest) answer) {
@@ -109,6 +109,7 @@ func (a *wechatAPI) authentic(op string, calls func(wechatRequest) call) http.Ha
 		c.systemError = a.forCaller(r, a.error(http.StatusInternalServerError, "SYSTEM_ERROR", "系统异常，请稍后重试"))
 		c.do, c.refused, c.undelivered = a.forCaller(r, c.do), a.forCaller(r, c.refused), a.forCaller(r, c.undelivered)
 		c.pending = a.forCaller(r, c.pending)
+		c.suspended = a.forCaller(r, a.error(http.StatusForbidden, "NO_AUTH", "此商家的收款功能已被限制"))
 		c.rateLimited = func(Fault) answer {
 			return a.forCaller(r, a.error(http.StatusTooManyRequests, "FREQUENCY_LIMITED", "频率超限"))()
 		}
@@ -178,10 +179,11 @@ type wechatError struct {
 	Detail  *wechatDetail `json:"detail,omitempty"`
 }
 
+// wechatDetail follows recorded responses, which lack the documented member "field" and name the field in the message
+// (github.com/TheNorthMemory/wechatpay-axios-plugin/issues/38). The simulator does not echo the value.
 type wechatDetail struct {
-	Field    string `json:"field"`
-	Issue    string `json:"issue"`
 	Location string `json:"location"`
+	Value    any    `json:"value"`
 }
 
 func (a *wechatAPI) error(status int, code, message string) func() answer {
@@ -194,7 +196,8 @@ func (a *wechatAPI) parameterError(field, issue string) answer {
 
 func (a *wechatAPI) parameterErrorIn(location, field, issue string) answer {
 	return a.json(http.StatusBadRequest, wechatError{
-		Code: "PARAM_ERROR", Message: "参数错误", Detail: &wechatDetail{Field: field, Issue: issue, Location: location},
+		Code: "PARAM_ERROR", Detail: &wechatDetail{Location: location},
+		Message: "输入源“/" + location + "/" + strings.TrimPrefix(field, "/") + "”映射到值字段规则校验失败，" + issue,
 	})
 }
 

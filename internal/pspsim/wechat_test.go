@@ -297,7 +297,7 @@ func TestWeChatFaults(t *testing.T) {
 		{op: "charge", fault: "error_after", code: "500 SYSTEM_ERROR", moved: []string{"charge 100 CNY"}},
 		{op: "charge", fault: "drop_after", cut: true, moved: []string{"charge 100 CNY"}},
 		{op: "charge", fault: "delay", moved: []string{"charge 100 CNY"}},
-		{op: "charge", fault: "decline", code: "403 NO_AUTH"},
+		{op: "charge", fault: "decline", code: "403 ACCOUNT_ERROR"},
 		{op: "query", fault: "error_before", code: "500 SYSTEM_ERROR"},
 		{op: "query", fault: "error_after", code: "500 SYSTEM_ERROR"},
 		{op: "query", fault: "drop_after", cut: true},

@@ -111,6 +111,8 @@ func TestLeftoversAreNamed(t *testing.T) {
 		}
 		importBills(s, provider, october, trades, funds)
 		require.Contains(t, figuresOf(reportOf(s, october).Accounts[0].Totals[0].Figures()), "fees=3.60")
+		require.NoError(t, s.Owner.WriteLogCSV(t.Context(), &log, october))
+		require.Regexp(t, `(?m)^total,,,\w+,fee,.*,-3\.60,0\.00,.*,3\.60\s`, log.String())
 		require.True(t, reportOf(s, october).Reconciled())
 
 		importBills(s, provider, november, nil, nil)

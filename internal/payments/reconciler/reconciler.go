@@ -25,6 +25,8 @@ const (
 	expireEvery = 2 * time.Second
 	// settleEvery is how often Service.SettleCases runs.
 	settleEvery = 10 * time.Second
+	// disputesEvery is how often one of the servers asks each provider account about its disputes.
+	disputesEvery = time.Hour
 )
 
 // Reconciler runs the background work on charges, refunds and expired orders. Any number of Reconcilers may run
@@ -52,6 +54,7 @@ func (r *Reconciler) Run(ctx context.Context) {
 		running.Go(func() { r.lost.Run(ctx) })
 	}
 	running.Go(func() { repeat(ctx, settleEvery, func() { r.settleCases(ctx) }) })
+	running.Go(func() { r.watchDisputes(ctx) })
 	pools := map[string]*pool{}
 	repeat(ctx, pollEvery, func() {
 		r.finishLeftovers(ctx)
@@ -67,6 +70,22 @@ func repeat(ctx context.Context, every time.Duration, do func()) {
 		case <-ctx.Done():
 		case <-time.After(every/2 + rand.N(every)): //nolint:gosec // spreads load, guards nothing
 		}
+	}
+}
+
+// watchDisputes waits before its first check, so that it does not compete with requests while the server is starting.
+func (r *Reconciler) watchDisputes(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(time.Minute):
+		repeat(ctx, disputesEvery/6, func() { r.CheckDisputes(ctx, disputesEvery) })
+	}
+}
+
+// CheckDisputes runs Service.CheckDisputes, and logs a failure.
+func (r *Reconciler) CheckDisputes(ctx context.Context, unlessWithin time.Duration) {
+	if err := r.service.CheckDisputes(ctx, unlessWithin); err != nil && ctx.Err() == nil {
+		r.log.WarnContext(ctx, "could not ask a provider about disputes, will retry", "error", err)
 	}
 }
 

@@ -27,11 +27,11 @@ const (
 //
 // Links and QR codes get an absolute time_expire, because no API call can close a link or code that was never opened.
 //
-// A resent alipay.trade.pay or alipay.trade.create request must be identical to the first, so neither may have a
-// time_expire computed from the current time:
+// A resent alipay.trade.pay or alipay.trade.create request should be identical to the first:
 //   - alipay.trade.pay gets a relative timeout_express.
 //   - alipay.trade.create gets the order's own expiry as time_expire. If the order has no expiry, or the trade must
-//     end before the order does, it gets timeout_express instead.
+//     end before the order does, it gets timeout_express instead. A resend still differs in the order's last two
+//     minutes, or once timeout_express would outlast the order. Alipay may then refuse it, which moves no money.
 func (p *Provider) setExpiry(trade *sdk.Trade, request psp.ChargeRequest) time.Time {
 	now, method := clock.Now(), methodOf(request)
 	longest, timeout := latest, request.Fields[fieldTimeout]

@@ -121,6 +121,9 @@ type Result struct {
 	// Invalid applies only to Terminal from Charge. It names the request field that caused the rejection, which is
 	// then not a decline of the buyer.
 	Invalid *FieldError
+	// MerchantFault applies only to a charge. It means that the provider refused the merchant's account or settings,
+	// so other buyers will fail too until a person acts.
+	MerchantFault bool
 	// Spent says that the reference, or the idempotency key derived from it, cannot be used for another try. Once the
 	// failure is proven, a retry needs a new attempt with a new reference.
 	Spent bool
@@ -300,6 +303,8 @@ type Notification struct {
 	// back, which may differ from the charge.
 	DisputeID string
 	Disputed  money.Money
+	// Reinstated applies only to EventDisputeLost. It is the part of Disputed that the merchant has got back.
+	Reinstated money.Money
 	// Reason is the provider's own text or code for the cause.
 	Reason string
 	// RespondBy is the deadline for contesting a dispute. Zero means that it is unknown or that the dispute

@@ -70,7 +70,7 @@ func (p *Provider) createOrFind(
 		}
 		result := classifyError(charging, err)
 		if !result.Replayed && result.Code != codeIdempotency && result.Code != string(sdk.ErrorCodeIdempotencyKeyInUse) {
-			return result
+			return screenCardless(result)
 		}
 		if reported := p.Query(ctx, trade); reported.Verdict != psp.NotFound {
 			return reported
@@ -86,7 +86,7 @@ func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) ps
 	case errors.Is(err, errSpent):
 		return spent()
 	case err != nil:
-		return markRetryable(classifyError(charging, err))
+		return markRetryable(screenCardless(classifyError(charging, err)))
 	}
 	if reported := p.resolveIntent(ctx, intent.PaymentIntent); reported.Verdict != psp.NotFound {
 		return reported
@@ -187,9 +187,17 @@ func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRe
 	if err == nil || mayFail {
 		return nil
 	}
-	result := markRetryable(classifyError(charging, err))
+	result := markRetryable(screenCardless(classifyError(charging, err)))
 	result.TradeNo = id
 	return &result
+}
+
+// screenCardless handles the failure of a call that carries no card, and so cannot decline one.
+func screenCardless(result psp.Result) psp.Result {
+	if result.Verdict != psp.Terminal || result.Code == codeIdempotency {
+		return result
+	}
+	return result.BlameMerchant()
 }
 
 // markRetryable marks the failure of a call that cannot move money as safe to retry.

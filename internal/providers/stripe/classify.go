@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 
 	sdk "github.com/stripe/stripe-go/v85"
@@ -52,6 +53,9 @@ var codes = map[sdk.ErrorCode]verdicts{
 	sdk.ErrorCodePaymentMethodProviderTimeout: {},
 	sdk.ErrorCodeApprovalRequired:             {},
 
+	// The payment method's processor is temporarily unavailable.
+	sdk.ErrorCodePaymentMethodNotAvailable: {charge: psp.Transient, refund: psp.Terminal},
+
 	// The account or its key is at fault, not the payment.
 	sdk.ErrorCodeRateLimit:                      notProcessed,
 	sdk.ErrorCodePaymentIntentRateLimitExceeded: notProcessed,
@@ -64,6 +68,15 @@ var codes = map[sdk.ErrorCode]verdicts{
 	sdk.ErrorCodeAccountInvalid:                 notProcessed,
 	sdk.ErrorCodePlatformAccountRequired:        notProcessed,
 }
+
+// accountCodes mean that the merchant's account may not take the payment.
+var accountCodes = []string{
+	"payment_method_unactivated", "country_unsupported", "testmode_charges_only", "account_invalid", "api_key_expired",
+}
+
+// pausedAccount matches the messages with which Stripe refuses a paused or restricted account. They may have no code
+// (github.com/opencollective/opencollective/issues/8564 and 5997).
+var pausedAccount = regexp.MustCompile(`account cannot currently make|activated in your dashboard`)
 
 // clientErrors are the error types which mean that the fault is in the request or the card, and not at Stripe.
 var clientErrors = []sdk.ErrorType{sdk.ErrorTypeCard, sdk.ErrorTypeInvalidRequest, sdk.ErrorTypeIdempotency}

@@ -47,7 +47,7 @@ var Descriptor = psp.Descriptor{
 			"card_not_supported", "currency_not_supported", "invalid_card_type", "payment_method_not_available",
 		},
 		psp.DeclineAmount:            {"amount_too_small", "amount_too_large", "invalid_amount", "invalid_charge_amount", "charge_exceeds_transaction_limit"},
-		psp.DeclineMerchantAccount:   {"payment_method_unactivated", "country_unsupported"},
+		psp.DeclineMerchantAccount:   accountCodes,
 		psp.DeclineIssuerUnavailable: {"issuer_not_available", "processing_error", "reenter_transaction"},
 		psp.DeclineDuplicate:         {"duplicate_transaction"},
 		psp.DeclineTestMode:          {"testmode_decline"},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/http"
 	"slices"
 	"time"
@@ -58,8 +59,58 @@ func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, e
 	if n.Event == psp.EventBankInquiry || n.Event == psp.EventWarningClosed {
 		return n, nil
 	}
+	if returned := sumReinstated(dispute); n.Event == psp.EventDisputeLost && returned > 0 {
+		if returned >= dispute.Amount {
+			n.Event = psp.EventDisputeWon
+		} else if n.Reinstated, err = minor(returned, string(dispute.Currency)); err != nil {
+			return ignored, err
+		}
+	}
 	n.Disputed, err = minor(dispute.Amount, string(dispute.Currency))
 	return n, err
+}
+
+// sumReinstated returns how much of a dispute's amount the merchant has got back. A partly won dispute has the status
+// "lost", so only its balance transactions show that. They are in the currency of the merchant's balance.
+func sumReinstated(dispute *sdk.Dispute) int64 {
+	var withdrawn, returned int64
+	var rate float64
+	for _, moved := range dispute.BalanceTransactions {
+		switch {
+		case moved == nil:
+		case moved.Amount < 0 && withdrawn == 0:
+			withdrawn = -moved.Amount
+		default: // A second withdrawal cancels a return.
+			returned, rate = returned+moved.Amount, moved.ExchangeRate
+		}
+	}
+	switch {
+	case withdrawn == 0 || returned <= 0:
+		return 0
+	case rate > 0 && returned != withdrawn:
+		return int64(math.Round(float64(returned) / rate))
+	}
+	return int64(math.Round(float64(dispute.Amount) * float64(returned) / float64(withdrawn)))
+}
+
+// QueryDispute implements psp.DisputeReader.
+func (p *Provider) QueryDispute(ctx context.Context, _, disputeID string) (psp.Notification, error) {
+	ignored := psp.Notification{Event: psp.EventOther}
+	dispute, err := p.client.V1Disputes.Retrieve(ctx, disputeID, nil)
+	switch {
+	case err != nil:
+		return ignored, lookupError("dispute "+disputeID, err)
+	case classifyDispute(dispute) == psp.EventDisputeOpened:
+		return ignored, nil
+	}
+	ignored.Key = "webhook:stripe:" + disputeID + ":" + string(dispute.Status)
+	return p.parseDispute(ctx, ignored, sdk.Event{Data: &sdk.EventData{Raw: dispute.LastResponse.RawJSON}})
+}
+
+// ListDisputeEvents implements psp.DisputeLister.
+func (p *Provider) ListDisputeEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
+	created := &sdk.RangeQueryParams{GreaterThanOrEqual: since.Unix()}
+	return p.listEventsOf(startReading(ctx), disputeEventTypes, created, apply)
 }
 
 // classifyDispute maps a dispute to an event. The status "prevented" can mean that Stripe blocked the dispute or that

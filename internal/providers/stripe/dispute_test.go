@@ -95,3 +95,23 @@ func TestClosedPages(t *testing.T) {
 	require.Equal(t, psp.EventOther, notified(t, s.provider, event("checkout.session.completed", page("complete").body)).Event,
 		"the payment itself is told of")
 }
+
+func TestLostDisputeReportsWhatCameBack(t *testing.T) {
+	t.Parallel()
+	for funds, want := range map[string]int64{
+		`{"amount":-1000}`:                                                       0,
+		`{"amount":-1000},{"amount":300}`:                                        300,
+		`{"amount":300},{"amount":-1000}`:                                        300,
+		`{"amount":-900},{"amount":270}`:                                         300,
+		`{"amount":-1000},{"amount":1000},{"amount":-1000}`:                      0,
+		`{"amount":-900,"exchange_rate":0.9},{"amount":240,"exchange_rate":0.8}`: 300,
+	} {
+		dispute := `{"id":"du_1","object":"dispute","amount":1000,"currency":"usd","payment_intent":"pi_1","status":"lost",
+			"balance_transactions":[` + funds + `]}`
+		s := newServer(t, map[string][]told{
+			reads: {intent("succeeded")}, "GET /v1/disputes/du_1": {{http.StatusOK, dispute, false}},
+		})
+		n := notified(t, s.provider, event("charge.dispute.closed", dispute))
+		require.Equal(t, []any{psp.EventDisputeLost, usd(1000), want}, []any{n.Event, n.Disputed, n.Reinstated.Amount}, funds)
+	}
+}

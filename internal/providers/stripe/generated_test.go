@@ -13,7 +13,7 @@ import (
 func TestGeneratedCodes(t *testing.T) {
 	t.Parallel()
 	generated.Page(t, "stripe-codes", "Stripe error codes",
-		"An error is classified by its [HTTP status](https://docs.stripe.com/error-low-level). `terminal` is a decline (402), "+
+		"An error is classified by its [HTTP status](https://docs.stripe.com/error-low-level). `terminal` is a decline (402) if it is about the buyer or the card (otherwise 400 or 502), "+
 			"`transient` can be retried (503), and `in_doubt` needs a status query. Any other status is in doubt, as is a "+
 			"400, 402 or 404 of an unknown error type.",
 		formatOutcomes("status", statuses),

@@ -142,7 +142,10 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	// The exception is a payment that saved its payment method. Such a payment may have been made by card after all,
 	// and only the charge object shows that. The merchant webhook order_confirmation must include a saved card. So if
 	// the fetch fails temporarily for such a payment, return an error, which makes Stripe redeliver the webhook.
-	if !allowsOnlyCards(&intent) {
+	//
+	// A bank can also take days over a saved card. A status query dates that payment by its charge object too.
+	isSlowCard := wasOffSession(&intent) && n.PaidAt.Sub(time.Unix(intent.Created, 0)) > time.Minute
+	if !allowsOnlyCards(&intent) || isSlowCard {
 		n.PaidAt = time.Time{}
 		if !psp.IsRecorded(ctx, number) {
 			err := psp.RetryListCall(ctx, func() error {

@@ -15,8 +15,10 @@ import (
 )
 
 var (
-	_ psp.EventLister  = (*Provider)(nil)
-	_ psp.RefundLister = (*Provider)(nil)
+	_ psp.EventLister   = (*Provider)(nil)
+	_ psp.DisputeReader = (*Provider)(nil)
+	_ psp.DisputeLister = (*Provider)(nil)
+	_ psp.RefundLister  = (*Provider)(nil)
 )
 
 const (
@@ -29,29 +31,40 @@ const (
 	listLag = 30 * time.Second
 )
 
-// moneyEvents are the events that report a payment, a refund or a dispute.
-var moneyEvents = []sdk.EventType{
-	sdk.EventTypePaymentIntentSucceeded, sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed,
-	sdk.EventTypeChargeRefunded, sdk.EventTypeChargeRefundUpdated, sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeClosed,
-	sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeFundsReinstated, sdk.EventTypeRadarEarlyFraudWarningCreated,
+// disputeEventTypes are the events that report a dispute or warn of one.
+var disputeEventTypes = []sdk.EventType{
+	sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeClosed, sdk.EventTypeChargeDisputeFundsWithdrawn,
+	sdk.EventTypeChargeDisputeFundsReinstated, sdk.EventTypeRadarEarlyFraudWarningCreated,
 }
+
+// moneyEvents are the events that report a payment, a refund or a dispute.
+var moneyEvents = append([]sdk.EventType{
+	sdk.EventTypePaymentIntentSucceeded, sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed,
+	sdk.EventTypeChargeRefunded, sdk.EventTypeChargeRefundUpdated,
+}, disputeEventTypes...)
 
 // ListEvents implements psp.EventLister. Stripe keeps events for only 30 days, and a restricted key may lack the
 // permission to read them. In either case, ListEvents falls back to listing the payments and refunds themselves.
 func (p *Provider) ListEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
 	ctx = startReading(ctx)
 	created := &sdk.RangeQueryParams{GreaterThanOrEqual: max(1, since.Unix())}
-	var types []*string
-	for _, kind := range moneyEvents {
-		types = append(types, sdk.String(kind))
-	}
-	err := applyOldestFirst(ctx, p, apply, func(ctx context.Context, page sdk.ListParams) *sdk.V1List[*sdk.Event] {
-		return p.client.V1Events.List(ctx, &sdk.EventListParams{ListParams: page, CreatedRange: created, Types: types})
-	}, func(event *sdk.Event) (string, *sdk.Event) { return event.ID, event })
+	err := p.listEventsOf(ctx, moneyEvents, created, apply)
 	if hasStatus(err, http.StatusForbidden) || (err == nil && since.Before(clock.Now().AddDate(0, 0, -30))) {
 		return p.listObjects(ctx, created, apply)
 	}
 	return err
+}
+
+func (p *Provider) listEventsOf(
+	ctx context.Context, kinds []sdk.EventType, created *sdk.RangeQueryParams, apply func(psp.Notification) error,
+) error {
+	var types []*string
+	for _, kind := range kinds {
+		types = append(types, sdk.String(kind))
+	}
+	return applyOldestFirst(ctx, p, apply, func(ctx context.Context, page sdk.ListParams) *sdk.V1List[*sdk.Event] {
+		return p.client.V1Events.List(ctx, &sdk.EventListParams{ListParams: page, CreatedRange: created, Types: types})
+	}, func(event *sdk.Event) (string, *sdk.Event) { return event.ID, event })
 }
 
 // ListLag implements psp.EventLister.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -61,7 +62,7 @@ func savedMethod(intent *sdk.PaymentIntent) string {
 var passingDeclines = []string{
 	"approve_with_id", "call_issuer", "card_decline_rate_limit_exceeded", "card_declined", "card_velocity_exceeded", "do_not_honor",
 	"duplicate_transaction", "generic_decline", "insufficient_funds", "issuer_not_available", "no_action_taken", "processing_error",
-	"reenter_transaction", "try_again_later", "withdrawal_count_limit_exceeded",
+	"reenter_transaction", "try_again_later", "withdrawal_count_limit_exceeded", "payment_method_not_available",
 }
 
 // mayPass reports whether a decline may be temporary. The decline must have at least one code, and each of its codes
@@ -76,7 +77,11 @@ func isPassingError(problem *sdk.Error) bool {
 	return problem != nil && problem.Type == sdk.ErrorTypeCard && mayPass(string(problem.Code), string(problem.DeclineCode))
 }
 
+// savedCard matches the code or message of an invalid request that is about the saved card or its holder.
+var savedCard = regexp.MustCompile(`(?i)payment[ _]?method|card|source|customer|mandate|authenticat|amount|limit`)
+
 // explainRefusal adds a detail to the result of a failed confirm call: Stripe's advice, or which field was invalid.
+// An off-session request that is invalid for a reason other than its card is the merchant's fault.
 //
 // Stripe rejects some requests as invalid without giving an error code or naming a parameter. Such a rejection is not
 // a decline by a bank. Unless the charge is off-session, explainRefusal then blames one of the request's fields:
@@ -89,7 +94,12 @@ func explainRefusal(result psp.Result, err error, fields map[string]string) psp.
 		return result
 	}
 	isUnexplained := problem.Type == sdk.ErrorTypeInvalidRequest && problem.Code == "" && result.Invalid == nil
+	isAboutCard := problem.Type != sdk.ErrorTypeInvalidRequest || savedCard.MatchString(result.Code+" "+problem.Msg)
 	switch {
+	case result.Verdict != psp.Terminal:
+		return result
+	case pausedAccount.MatchString(problem.Msg), isOffSession(fields) && !isAboutCard:
+		return result.BlameMerchant()
 	case !isUnexplained || isOffSession(fields):
 		return addAdvice(result, result.Advice, isOffSession(fields), isPassingError(problem))
 	case strings.Contains(problem.Msg, fieldSave):

@@ -89,6 +89,13 @@ func statementRow(t *sdk.BalanceTransaction) []string {
 	var of origin
 	if t.Source != nil {
 		of = originOf(t.Source)
+		if dispute := t.Source.Dispute; dispute != nil && t.Amount > 0 { // Only a part may have come back.
+			if t.Currency == dispute.Currency {
+				of.amount = t.Amount
+			} else if returned := sumReinstated(dispute); returned > 0 && dispute.Status == sdk.DisputeStatusLost {
+				of.amount = returned
+			}
+		}
 	}
 	customerAmount, customerCurrency := "", ""
 	if of.currency != "" {

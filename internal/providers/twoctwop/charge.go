@@ -124,7 +124,9 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 		return p.resolveUsedInvoice(ctx, request, reported)
 	}
 	if reported.RespCode != codeSuccess {
-		return classifyCode(charging, reported.RespCode, reported.RespDesc).Blame(blamedFields[reported.RespCode])
+		result := classifyCode(charging, reported.RespCode, reported.RespDesc)
+		result.Spent = result.Verdict == psp.Terminal // Its idempotencyID may replay the rejection.
+		return result.Blame(blamedFields[reported.RespCode])
 	}
 	if reported.WebPaymentURL == "" {
 		return psp.Result{Code: reported.RespCode, Err: errors.New("2c2p: the response names no payment page")}

@@ -14,7 +14,7 @@ func TestGeneratedCodes(t *testing.T) {
 	t.Parallel()
 	const docs = "https://developer.2c2p.com/docs/"
 	generated.Page(t, "2c2p-codes", "2C2P response codes",
-		"`terminal` is a decline (402), and `transient` can be retried (503). A code that is not listed is in doubt.",
+		"`terminal` is a decline (402) if it is about the buyer or the card (otherwise 400 or 502), and `transient` can be retried (503). A code that is not listed is in doubt.",
 		"## Token requests", "See [API response codes]("+docs+"api-response-code).",
 		groupByOutcome(codes, func(v outcomes) psp.Verdict { return v.token }),
 		"## Payments", "See [payment response codes]("+docs+"response-code-payment). Of the terminal codes, "+

@@ -42,6 +42,20 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 	case m.RespCode == "":
 		return psp.Notification{}, errors.New("2c2p: the webhook has no respCode, and says nothing of a payment")
 	}
+	return p.readPaymentEvent(ctx, m), nil
+}
+
+// QueryDispute implements psp.DisputeReader. 2C2P has no code for a lost chargeback.
+func (p *Provider) QueryDispute(ctx context.Context, number, _ string) (psp.Notification, error) {
+	payment, err := p.inquire(ctx, number)
+	if err != nil || eventOf(payment.RespCode) != psp.EventDisputeWon {
+		return psp.Notification{Event: psp.EventOther}, err
+	}
+	return p.readPaymentEvent(ctx, payment), nil
+}
+
+// readPaymentEvent converts a verified message about a payment.
+func (p *Provider) readPaymentEvent(ctx context.Context, m message) psp.Notification {
 	n := psp.Notification{
 		Event: eventOf(m.RespCode), Number: m.InvoiceNo, Mark: psp.ParseMark(m.UserDefined2), TradeNo: m.reference(), Code: m.RespCode,
 		Key: "webhook:2c2p:" + m.InvoiceNo + ":" + m.reference(), OtherIDs: m.otherIDs(),
@@ -65,7 +79,7 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 	if n.TradeNo == "" || (n.Event == psp.EventClosed && !readable) {
 		n.Event = psp.EventWaiting // the webhook says too little, so a status query decides
 	}
-	return n, nil
+	return n
 }
 
 func isDispute(event psp.Event) bool {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -210,7 +211,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	if err == nil {
 		return annotate(psp.Result{Verdict: psp.Pending, Next: next, PayableUntil: payableUntil(request, clock.Now())}, response)
 	}
-	result := p.failure(ctx, charging, response, err)
+	result := p.failure(ctx, ordering, response, err)
 	switch result.Code {
 	case codeOrderPaid:
 		return p.paidAlready(ctx, request, result)
@@ -228,6 +229,10 @@ var pointerFields = map[string]string{
 	"/payer/auth_code": fieldAuthCode, "/scene_info/store_info/out_id": fieldStoreID,
 }
 
+// quotedPointer finds the JSON pointer in the message of a PARAM_ERROR. The documentation puts it in detail.field, but
+// recorded responses have it only here (github.com/TheNorthMemory/wechatpay-axios-plugin/issues/38).
+var quotedPointer = regexp.MustCompile(`“(/[a-z0-9_/]+)”`)
+
 // blamedField returns the request field that a rejection is about, or "".
 func blamedField(code string, err error, request psp.ChargeRequest) string {
 	var reported *core.APIError
@@ -238,6 +243,10 @@ func blamedField(code string, err error, request psp.ChargeRequest) string {
 	}
 	detail, _ := reported.Detail.(map[string]any)
 	pointer, _ := detail["field"].(string)
+	if quoted := quotedPointer.FindStringSubmatch(reported.Message); pointer == "" && quoted != nil {
+		pointer = quoted[1]
+	}
+	pointer = strings.TrimPrefix(pointer, "/body")
 	if pointer == "/out_trade_no" && strings.Contains(request.Number, "|") {
 		return "order_id" // The payment code API does not document the vertical bar, which the other methods allow.
 	}

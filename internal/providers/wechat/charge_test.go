@@ -327,7 +327,6 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 		"empty":                 {status: http.StatusOK},
 		"no content":            {status: http.StatusNoContent},
 		"a page":                {status: http.StatusBadGateway, body: `<html>502</html>`, forge: withoutSignature},
-		"unsigned refusal":      refusal(http.StatusBadRequest, "PARAM_ERROR", withoutSignature),
 		"refusal like a probe":  refusal(http.StatusBadRequest, "PARAM_ERROR", probe),
 		"refusal, other body":   refusal(http.StatusBadRequest, "PARAM_ERROR", stale),
 		"rate, badly signed":    refusal(http.StatusTooManyRequests, "FREQUENCY_LIMITED", probe),

@@ -163,6 +163,8 @@ const (
 	reversing
 	askingOrder
 	askingRefund
+	// ordering is a charge that cannot move money, because it only asks for a QR code or link.
+	ordering
 )
 
 func (op operation) asks() bool { return op == askingOrder || op == askingRefund }
@@ -186,7 +188,7 @@ func classifyRejection(op operation, r refusal) psp.Result {
 		known = notProcessed
 	}
 	switch op {
-	case charging:
+	case charging, ordering:
 		result.Verdict = known.charge
 	case refunding:
 		result.Verdict, result.Again = known.refund, known.again
@@ -210,7 +212,7 @@ func classifyRejection(op operation, r refusal) psp.Result {
 }
 
 // failure classifies the error of a call. It verifies the signature of a rejection, because the SDK verifies only
-// successful responses. WeChat Pay signs every response to a correctly signed request.
+// successful responses.
 func (p *Provider) failure(ctx context.Context, op operation, response *core.APIResult, err error) (result psp.Result) {
 	defer func() { result = annotate(result, response) }()
 	var reported *core.APIError
@@ -224,7 +226,7 @@ func (p *Provider) failure(ctx context.Context, op operation, response *core.API
 	// headers are therefore taken from the HTTP response itself.
 	result = classifyRejection(op, refusal{status: response.Response.StatusCode, code: reported.Code, message: reported.Message})
 	if response.Response.Header.Get(headerSignature) == "" {
-		return unsigned(result)
+		return unsigned(op, result)
 	}
 	if err := p.answers.Validate(ctx, response.Response); err != nil {
 		result.Verdict, result.Again, result.Err = psp.InDoubt, false, errors.New("wechat: the response's signature does not verify")
@@ -232,7 +234,7 @@ func (p *Provider) failure(ctx context.Context, op operation, response *core.API
 	}
 	_, isListed := codes[reported.Code]
 	isClientError := slices.Contains([]int{http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound}, response.Response.StatusCode)
-	result.Rejected = op == charging && !isListed && isClientError
+	result.Rejected = (op == charging || op == ordering) && !isListed && isClientError
 	return result
 }
 
@@ -241,9 +243,10 @@ func (p *Provider) failure(ctx context.Context, op operation, response *core.API
 //
 // The exception is a Transient verdict, which says that no money moved and allows a retry. It is kept because it fits
 // the genuine case: if our request's signature is wrong, WeChat Pay processes nothing and responds without a
-// signature.
-func unsigned(result psp.Result) psp.Result {
-	if result.Verdict != psp.Transient {
+// signature. The refusal of a call that cannot move money is believed too, because WeChat Pay has sent such refusals
+// unsigned (github.com/TheNorthMemory/wechatpay-axios-plugin/issues/30).
+func unsigned(op operation, result psp.Result) psp.Result {
+	if result.Verdict != psp.Transient && (op != ordering || result.Verdict != psp.Terminal) {
 		result.Verdict, result.Again = psp.InDoubt, false
 	}
 	return result

@@ -39,7 +39,8 @@ var Descriptor = psp.Descriptor{
 		psp.DeclineBuyerAccount:      {"ACCOUNTERROR", "ACCOUNT_ERROR"},
 		psp.DeclineClosed:            {"ORDERCLOSED", "ORDER_CLOSED"},
 		psp.DeclineTimeout:           {stateRevoked},
-		psp.DeclineMerchantAccount:   {"NO_AUTH", "NOAUTH"},
+		psp.DeclineMerchantAccount:   {"NO_AUTH", "NOAUTH", "MCH_NOT_EXISTS", "APPID_MCHID_NOT_MATCH"},
+		psp.DeclineDuplicate:         {codeNumberUsed},
 	},
 	RefundFailures: map[psp.RefundFailure][]string{
 		psp.RefundInsufficientBalance: {"NOT_ENOUGH"},

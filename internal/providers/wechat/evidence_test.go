@@ -79,3 +79,26 @@ func TestReferenceOfAnEarlierChargeIsInUseUnlessPaid(t *testing.T) {
 		require.Equal(t, verdict == psp.Transient, result.InUse, action)
 	}
 }
+
+func TestParameterErrorNamesItsField(t *testing.T) {
+	t.Parallel()
+	for body, field := range map[string]string{
+		`"detail":{"location":"body","value":0.01},"message":"无法将 JSON 输入源“/body/amount/total”映射到目标字段“总金额”中"`: "amount",
+		`"detail":{"location":"body","value":0},"message":"输入源“/body/payer/openid”映射到值字段“用户标识”字符串规则校验失败"`:     "openid",
+		`"detail":{"field":"/description","location":"body"},"message":"参数错误"`:                                "subject",
+	} {
+		for _, forge := range []func(http.Header){nil, withoutSignature} {
+			refusal := told{status: http.StatusBadRequest, body: `{"code":"PARAM_ERROR",` + body + `}`, forge: forge}
+			s, request := newServer(t, map[string]told{"POST /v3/": refusal}), order("order-1", 1000)
+			request.Method, request.Fields = "jsapi", map[string]string{"openid": "o1"}
+			result := s.provider.Charge(t.Context(), request)
+			require.NotNil(t, result.Invalid, "%+v", result)
+			require.Equal(t, field, result.Invalid.Field)
+
+			// A call that can move money needs the signature.
+			request.Method, request.Fields = "codepay", map[string]string{"auth_code": "100000000000000001", "store_id": "s1"}
+			require.Equal(t, forge != nil, s.provider.Charge(t.Context(), request).Verdict == psp.InDoubt)
+			require.Equal(t, forge != nil, s.provider.Refund(t.Context(), refundOf("r1", 1)).Verdict == psp.InDoubt)
+		}
+	}
+}

@@ -66,7 +66,7 @@ func (w *world) choose(c *choice, r *rand.Rand) func(*rand.Rand) {
 				lots = append(lots, slices.Repeat([]string{kind.name}, w.weights[kind.name])...)
 			}
 		}
-		for _, kind := range slices.Concat(backOfficeKinds, failoverKinds, renewalKinds, transferKinds) {
+		for _, kind := range slices.Concat(backOfficeKinds, failoverKinds, renewalKinds, transferKinds, outageKinds) {
 			if len(possible[kind]) > 0 {
 				lots = append(lots, slices.Repeat([]string{kind}, w.weights[kind])...)
 			}
@@ -90,6 +90,7 @@ func (w *world) listActions() actions {
 	w.addFinanceActions(a)
 	w.addRenewalActions(a)
 	w.addTransferActions(a)
+	w.addOutageActions(a)
 	for _, t := range w.trades {
 		a.addIf(t.awaitsFunds(), "end bank debit", t.name, func(r *rand.Rand) { w.act("bank", t, pick(r, "debit_succeeds", "debit_fails")) })
 		a.addIf(w.canEndRefund(t), "end refund", t.name, func(r *rand.Rand) { w.endRefund(t, chance(r, 0.3)) })
@@ -150,6 +151,9 @@ const longestHistory = 80 * day
 
 func (w *world) passTime(r *rand.Rand) {
 	d := pick(r, jumps...)
+	if w.hasOutages { // No server runs during a jump, and Stripe forgets its events after 30 days.
+		d = min(d, 4*day)
+	}
 	if clock.Now().Add(d).Sub(w.start) > longestHistory {
 		d = time.Minute
 	}

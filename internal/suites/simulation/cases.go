@@ -98,7 +98,8 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		// seems to exceed the payment.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
-			some(func(t *trade) bool { return t.repaidEarly || t.transferred > 0 && t.staffRefunded && t.Bounced })
+			some(func(t *trade) bool { return t.mayRepeatTransfer(c.Detail.Amount) }) ||
+			some(func(t *trade) bool { return t.transferred > 0 && t.staffRefunded && t.Bounced })
 	case "oversold":
 		return len(paid) > 0 && w.stock < int64(len(w.plans))
 	case "dispute", "disputed", "fraud_warning", "bank_inquiry":
@@ -141,7 +142,7 @@ func (w *world) isTrueExcess(c ledger.Case) bool {
 	if c.ResolvedAt == nil && w.isReported(t) {
 		return c.Detail.Excess == t.excess()
 	}
-	return isSumOfSome(c.Detail.Excess, t.repayments)
+	return isSumOfSome(c.Detail.Excess, t.repayments) || isSumOfSome(c.Detail.Excess+t.reinstated, t.repayments)
 }
 
 func isSumOfSome(total int64, amounts []int64) bool {

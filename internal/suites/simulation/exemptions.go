@@ -22,18 +22,6 @@ var exemptions = []struct {
 	// the close request is on its way, another payonce installation may create a trade with the same reference. Alipay
 	// then closes the other installation's trade.
 	{"shared Alipay reference", func(signature string) bool { return signature == "foreign_trade_closed_late/alipay" }, (*world).sharesAlipayReference},
-	{"a late second payout failed", func(signature string) bool { return signature == failedRepeat }, (*world).hasOverdueRefund},
-}
-
-// failedRepeat names a violation that arises in these steps:
-//  1. The provider pays one refund out twice. A case reports that, and the shop records both payouts.
-//  2. One payout fails. The refund still counts as succeeded, so payonce sends no merchant webhook.
-//  3. The shop's refund total stays too high by one payout.
-const failedRepeat = "shop_state/failed_repeat"
-
-// hasOverdueRefund reports whether the provider has applied a refund of the order after its in-flight window.
-func (w *world) hasOverdueRefund(o *order) bool {
-	return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.op == opRefund && i.overdue > 0 })
 }
 
 // notPromisedAfterLoss matches the violations that docs/simulation.md allows after lost commits. They are allowed

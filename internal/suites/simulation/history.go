@@ -67,10 +67,11 @@ const (
 	debitTheme      theme = "direct-debits"
 	renewalTheme    theme = "renewals"
 	transferTheme   theme = "transfers"
+	outageTheme     theme = "outages"
 )
 
 // newHistory creates a seed's history, and picks its theme. 40% of the seeds get the back-office theme, 15% each get
-// direct debits and failovers, and 7.5% each get renewals and transfers. The other 15% have no theme.
+// direct debits and failovers, and 7.5% each get renewals and transfers. 10% get outages, and 5% have no theme.
 func newHistory(seed uint64) history {
 	h := newPlainHistory(seed)
 	if h.theme = pick(newRandom(seed, "theme"), "", "", debitTheme, failoverTheme); chance(newRandom(seed, "back office"), 0.4) {
@@ -78,6 +79,9 @@ func newHistory(seed uint64) history {
 	}
 	if h.theme == "" {
 		h.theme = pick(newRandom(seed, "advice theme"), "", "", renewalTheme, transferTheme)
+	}
+	if h.theme == "" {
+		h.theme = pick(newRandom(seed, "outage theme"), "", outageTheme, outageTheme)
 	}
 	return h
 }
@@ -99,6 +103,8 @@ func (h history) setup() setup {
 		return s.withDirectDebits(h.seed)
 	case renewalTheme:
 		return s.withRenewals(h.seed)
+	case outageTheme:
+		return s.withOutages(h.seed)
 	case transferTheme:
 		return s.withTransfers(h.seed)
 	}
@@ -146,6 +152,9 @@ func (w *world) settle() {
 		return
 	}
 	w.logf("faults stop")
+	for _, provider := range w.providers {
+		w.suspend(provider, false)
+	}
 	if w.canEndRecovery() && chance(newRandom(w.seed, "end recovery"), 0.8) {
 		w.endRecovery()
 	}

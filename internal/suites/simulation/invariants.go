@@ -60,6 +60,7 @@ func (w *world) checkMovement(t *trade, i *intent, by *request, overdue bool) {
 
 // checkResponse compares a response with the ledger (invariants 2 and 3).
 func (w *world) checkResponse(i *intent) {
+	w.checkDecline(i)
 	if i.last.deniesMovement() {
 		for _, sent := range i.requests {
 			sent.denied = true
@@ -249,7 +250,9 @@ func (w *world) checkFinalState(in *installation) {
 	}
 	for _, o := range w.orders {
 		if o.shop.installation == in && o.created {
-			w.checkShop(o, w.get(o.shop, "orders", o.id))
+			recorded := w.get(o.shop, "orders", o.id)
+			w.checkShop(o, recorded)
+			w.checkDisputed(o, recorded)
 			w.checkReplacement(o, listCases(in))
 		}
 	}

@@ -3,8 +3,6 @@
 package simulation
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,10 +18,10 @@ func TestLateRefundFails(t *testing.T) {
 	l := newLab(t)
 	for name, test := range map[string]struct {
 		retryFails bool
-		exempted   []string
+		notices    int
 	}{
-		"beside its retry":       {false, []string{"a late second payout failed: " + failedRepeat}},
-		"after its retry failed": {true, nil},
+		"beside its retry":       {false, 1},
+		"after its retry failed": {true, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSetup(1)
@@ -55,7 +53,8 @@ func TestLateRefundFails(t *testing.T) {
 			timeline := strings.Join(w.timeline, "\n")
 			require.Equal(t, 1, i.overdue, timeline)
 			require.Empty(t, w.violations, timeline)
-			require.Equal(t, test.exempted, slices.Sorted(maps.Keys(w.exempted)), timeline)
+			require.Empty(t, w.exempted, timeline)
+			require.Equal(t, test.notices, w.coverage["event duplicate_refund_failed"], timeline)
 		})
 	}
 }

@@ -69,6 +69,8 @@ type trade struct {
 	// repaidEarly means that a bank transfer was recorded when payonce could not link it to a refund, because the
 	// refund was still pending or commits had been lost.
 	repaidEarly bool
+	// overlapping lists the amounts of the refunds that were unfinished when such a transfer was recorded.
+	overlapping []int64
 	// seemRepeated lists the amounts of the bank transfers that look like a second refund to payonce:
 	//  1. A refund succeeds and later fails, but payonce has not yet learned of the failure.
 	//  2. The operator repays the buyer by bank transfer.
@@ -81,6 +83,8 @@ type trade struct {
 	// disputeLost is true from the loss of a dispute until the bank reverses its decision. everLost stays true after
 	// that.
 	disputeLost, everLost bool
+	// reinstated is what a partly won dispute has returned to the merchant.
+	reinstated int64
 
 	// reversed means that payonce returned the payment without a shop's request.
 	reversed      bool

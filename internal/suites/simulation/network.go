@@ -153,6 +153,10 @@ func (w *world) flushWebhooks() {
 
 func (w *world) deliverWebhook(h *webhook) {
 	h.held = true
+	if w.areWebhooksDown() {
+		w.count("fault webhook outage")
+		return
+	}
 	in := w.installations[slices.IndexFunc(w.installations, func(in *installation) bool { return strings.HasPrefix(h.URL, in.url) })]
 	in.db.syncClock()
 	w.runAs(cause{}, func() {

@@ -43,7 +43,7 @@ const rateLimitPause = 30 * time.Second
 
 // delays records the events that justify making a client wait.
 type delays struct {
-	firstFaultAt, rateLimitedAt time.Time
+	firstFaultAt, lastFaultAt, rateLimitedAt time.Time
 	// leased means that clients may have to wait until a lease has expired (see afterLease). It is set after a
 	// server's crash, a rate limit, or a database fault in background work.
 	leased bool
@@ -57,7 +57,7 @@ type delays struct {
 
 // noteFault keeps track of the faults that justify a delay.
 func (w *world) noteFault(fault string) {
-	w.firstFaultAt = cmp.Or(w.firstFaultAt, clock.Now())
+	w.firstFaultAt, w.lastFaultAt = cmp.Or(w.firstFaultAt, clock.Now()), clock.Now()
 	if fault == "rate_limit" {
 		w.rateLimitedAt = clock.Now()
 	}

@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -114,7 +115,7 @@ const buyerVisit = time.Hour
 // progress. It is correct in three situations:
 //   - i is off-session, and the buyer has been given a voucher with which to pay the order.
 //   - i is off-session, and the buyer started a charge of the order less than buyerVisit ago.
-//   - The order has expired or was cancelled but is not closed yet, and this is not its only charge request.
+//   - The order has expired or was cancelled but is not closed yet, and an earlier charge may still pay it.
 func (w *world) mustWait(i *intent) bool {
 	o, now := i.order, clock.Now()
 	others := slices.DeleteFunc(slices.Clone(w.intents), func(other *intent) bool { return other.order != o || other.op != opCharge })
@@ -125,5 +126,20 @@ func (w *world) mustWait(i *intent) bool {
 	}
 	recorded := w.get(o.shop, "orders", o.id)
 	isOver := !recorded.CancelledAt.IsZero() || !recorded.ExpiresAt.IsZero() && !recorded.ExpiresAt.After(now)
-	return isOver && recorded.Status != "closed" && (len(others) > 1 || len(i.requests) > 1)
+	return isOver && recorded.Status != "closed" && (len(others) > 1 || len(i.requests) > 1) &&
+		w.mayStillBePaid(o, recorded.ExpiresAt)
+}
+
+// mayStillBePaid judges by the providers' ledger whether an order that is over may stay open. Once nothing can pay it,
+// payonce has the time limit for an unknown result to find that out.
+func (w *world) mayStillBePaid(o *order, expiresAt time.Time) bool {
+	if slices.ContainsFunc(o.trades, func(t *trade) bool { return t.Payable || t.Paid > 0 }) {
+		return true
+	}
+	ends := []time.Time{cmp.Or(o.cancelledAt, expiresAt), w.lastFaultAt, w.lostAt}
+	// Alipay has no trade until the buyer opens its link or QR code, and nothing can close those before they expire.
+	if slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.method.provider == alipay }) {
+		ends = append(ends, expiresAt)
+	}
+	return clock.Now().Sub(slices.MaxFunc(ends, time.Time.Compare)) < afterWindow+maxBackoff
 }

@@ -93,6 +93,8 @@ type setup struct {
 	// If transfersFreely is set, staff make bank transfers even while a refund is pending, and even in runs where the
 	// database may lose commits (see withTransfers).
 	obeys, transfersFreely bool
+	// hasOutages is set by withOutages.
+	hasOutages bool
 	// singleRefund lets a shop refund an order only once, so that a case's advice can only be about that refund.
 	singleRefund bool
 	// If neighbor is set, a second payonce installation, with its own database, uses the same provider accounts and

@@ -90,7 +90,8 @@ func (e event) String() string {
 // view is an order as its shop knows it from webhooks alone.
 type view struct {
 	confirmed, closed bool
-	// repeated lists the amounts of duplicate refunds. The shop learns of them only from refunded_twice cases.
+	// repeated lists the amounts of duplicate refunds. The shop learns of them only from refunded_twice cases. An
+	// amount is listed again, negated, if its payout fails.
 	repeated []int64
 	// status is the order status in the event with the highest sequence number.
 	status            string
@@ -162,6 +163,10 @@ func (w *world) applyEvent(s *shop, e event) {
 	if e.OrderID == o.id && e.Sequence > o.view.sequence {
 		o.view.status, o.view.sequence = e.OrderStatus, e.Sequence
 	}
+	if e.Kind == "duplicate_refund_failed" {
+		o.view.repeated = append(o.view.repeated, -p.Amount)
+		return
+	}
 	if subject := p.RefundID + p.DisputeID; subject != "" {
 		if e.Sequence < s.sequences[subject] {
 			w.count("event outdated")
@@ -182,7 +187,7 @@ func (w *world) applyEvent(s *shop, e event) {
 		o.view.refunds[p.RefundID] = p.Amount
 	case "refund_failed":
 		o.view.refunds[p.RefundID], o.view.failed[p.Amount] = 0, true
-	case "dispute_opened", "dispute_lost":
+	case "dispute_opened", "dispute_lost", "dispute_reduced":
 		o.view.disputes[p.DisputeID] = p.Amount
 	case "dispute_won":
 		o.view.disputes[p.DisputeID] = 0
@@ -229,45 +234,15 @@ func (w *world) checkShop(o *order, recorded response) {
 	for _, amount := range o.view.repeated {
 		booked += amount
 	}
-	agrees := func(booked int64) bool {
-		if t != nil && booked-t.transferred <= price {
-			booked = min(booked, price) // The provider does not know of a bank transfer and may refund that money again, but the order's total is capped at its price.
-		}
-		return recorded.Refunded == booked
+	if t != nil && booked-t.transferred <= price {
+		booked = min(booked, price) // The provider does not know of a bank transfer and may refund that money again, but the order's total is capped at its price.
 	}
-	switch {
-	case agrees(booked):
-	case t != nil && agrees(booked-t.sumFailedRepeats(o.view.repeated)):
-		w.violateOrderf(o, failedRepeat, "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
-	default:
+	if recorded.Refunded != booked {
 		w.violateOrderf(o, "shop_state/refund", "%s has refunded %d; the shop has booked %d", o, recorded.Refunded, booked)
 	}
 	if booked := sum(o.view.disputes); booked != recorded.Disputed {
 		w.violateOrderf(o, "shop_state/dispute", "%s has disputed %d; the shop has booked %d", o, recorded.Disputed, booked)
 	}
-}
-
-// A provider may pay one refund out twice, and one of the two payouts may fail later. sumFailedRepeats adds up those
-// failed payouts. It considers only the duplicates that the shop knows of from refunded_twice cases. The argument
-// `reported` lists their amounts.
-func (t *trade) sumFailedRepeats(reported []int64) (total int64) {
-	cases, payouts, failures := map[int64]int64{}, map[int64]int64{}, map[int64]int64{}
-	for _, amount := range reported {
-		cases[amount]++
-	}
-	for _, amount := range t.repayments {
-		payouts[amount]++
-	}
-	for _, entry := range t.Entries {
-		if entry.Kind == "refund_failed" {
-			failures[entry.Amount]++
-		}
-	}
-	for amount, count := range cases {
-		standing := max(payouts[amount]-failures[amount]-1, 0)
-		total += amount * min(max(count-standing, 0), failures[amount])
-	}
-	return total
 }
 
 func sum(amounts map[string]int64) (total int64) {

@@ -23,7 +23,7 @@ var (
 	shrinks   = flag.Uint("shrinks", 3, "number of different violations to shrink")
 	timelines = flag.Bool("timelines", false, "print the timeline of every history")
 	losses    = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
-	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits, failovers, renewals or transfers")
+	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits, failovers, outages, renewals or transfers")
 	only      = flag.String("only", "", "print only the timelines of violations that match this expression")
 )
 
@@ -68,8 +68,14 @@ func (l *lab) runIsolated(h history) result {
 // the bugs, a shop or its staff could follow payonce's advice and still move money twice.
 func TestRegressionSeedsOfAdvice(t *testing.T) {
 	l := newLab(t)
-	for _, seed := range []uint64{68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322, 70010678, 70014851, 70020100} {
+	for _, seed := range []uint64{
+		68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322, 70010678, 70014851, 70020100,
+		70016787,
+	} {
 		h := newHistory(seed)
+		if h.theme == outageTheme { // These seeds found their bugs without a theme.
+			h.theme = ""
+		}
 		got := l.run(h)
 		for signature := range got.violations {
 			report(t, l, h, got, signature)

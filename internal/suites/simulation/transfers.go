@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -46,7 +47,9 @@ func (w *world) addTransferActions(a actions) {
 			if w.get(i.order.shop, "refunds", i.last.RefundID).Status == "pending" {
 				w.logf("staff repay %s, which is pending", i.name)
 				w.transfer(t, i.amount, i)
-				i.repaidEarly, i.handedOver, t.repaidEarly = i.transferred, i.transferred, t.repaidEarly || i.transferred
+				if i.repaidEarly, i.handedOver = i.transferred, i.transferred; i.transferred {
+					w.noteEarlyTransfer(t)
+				}
 			}
 		})
 	}
@@ -113,6 +116,30 @@ func (w *world) recordLostTransfers(t *trade) {
 		}
 		result := w.recordTransfer(made)
 		w.logf("staff record %s again: %s", made.Reference, result.Outcome)
-		made.trade.repaidEarly = true
+		w.noteEarlyTransfer(made.trade)
 	}
+}
+
+// noteEarlyTransfer notes which refunds a transfer may duplicate, although payonce cannot link it to them. A refund
+// counts as unfinished until the shop has been told of its success.
+func (w *world) noteEarlyTransfer(t *trade) {
+	t.repaidEarly, t.overlapping = true, append(t.overlapping, t.PendingRefunds...)
+	booked := slices.Collect(maps.Values(t.order.view.refunds))
+	for _, i := range w.intents {
+		if i.order == t.order && i.op == opRefund && (!slices.Contains(booked, i.amount) || !w.isReported(t)) {
+			t.overlapping = append(t.overlapping, i.amount)
+		}
+	}
+}
+
+// mayRepeatTransfer reports whether an early transfer justifies a refunded_twice case of this amount. The amount must
+// have reached the buyer: twice, beyond the price, or by a refund that was unfinished when the transfer was recorded.
+func (t *trade) mayRepeatTransfer(amount int64) bool {
+	var times, total int64
+	for _, repaid := range t.repayments {
+		if total += repaid; repaid == amount {
+			times++
+		}
+	}
+	return t.repaidEarly && times > 0 && (times > 1 || total > price || slices.Contains(t.overlapping, amount))
 }

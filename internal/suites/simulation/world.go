@@ -48,6 +48,7 @@ type world struct {
 	setup
 	result
 	delays
+	outages
 
 	seed          uint64
 	psp           *pspsim.Simulator
@@ -111,7 +112,8 @@ func (l *lab) newWorld(seed uint64, s setup) *world {
 	cryptotest.SetGlobalRandom(l.t, seed)
 	w := &world{
 		lab: l, setup: s, seed: seed, names: map[string]int{}, returned: make(chan bool), over: make(chan struct{}),
-		result: result{violations: map[string]string{}, coverage: map[string]int{}, exempted: map[string]bool{}},
+		outages: outages{suspended: map[string]bool{}},
+		result:  result{violations: map[string]string{}, coverage: map[string]int{}, exempted: map[string]bool{}},
 	}
 	clock.Set(w.start)
 	clock.OnSleep = w.sleep
@@ -215,6 +217,7 @@ func (w *world) wait(d time.Duration) (calls int) {
 	w.flushWebhooks()
 	for _, in := range w.installations {
 		calls += w.reconcile(in)
+		w.askAboutDisputes(in)
 	}
 	w.flushWebhooks()
 	w.deliverOutboxes()

@@ -51,6 +51,7 @@ type Metrics struct {
 	takeovers       *prometheus.CounterVec
 	attempts        *prometheus.CounterVec
 	providerCalls   *prometheus.CounterVec
+	accountRefusals *prometheus.CounterVec
 	providerSeconds *prometheus.HistogramVec
 	notifications   *prometheus.CounterVec
 	findings        *prometheus.CounterVec
@@ -83,6 +84,8 @@ func New(pool *pgxpool.Pool, log *slog.Logger, readings ...Reading) *Metrics {
 		providerCalls: counter("provider_calls_total",
 			"Calls of a payment provider, by provider, operation and the class of its response.",
 			"provider", "operation", "class"),
+		accountRefusals: counter("account_refusals_total",
+			"Charges that a provider refused because of the merchant's account or settings, by provider.", "provider"),
 		providerSeconds: histogram("provider_call_duration_seconds",
 			"Time that a call of a payment provider took, by provider and operation.", "provider", "operation"),
 		notifications: counter("webhooks_total",
@@ -101,7 +104,7 @@ func New(pool *pgxpool.Pool, log *slog.Logger, readings ...Reading) *Metrics {
 		m.notifications, m.findings, m.unguardedKeys, m.prevented,
 		newPoolCollector(pool), newReader(pool, log, readings),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		collectors.NewBuildInfoCollector(), buildInfo(),
+		collectors.NewBuildInfoCollector(), buildInfo(), m.accountRefusals,
 	)
 	return m
 }
@@ -179,6 +182,11 @@ func (m *Metrics) Prevented() { m.prevented.Inc() }
 func (m *Metrics) ProviderCall(provider, operation, class string, took time.Duration) {
 	m.providerCalls.WithLabelValues(provider, operation, class).Inc()
 	m.providerSeconds.WithLabelValues(provider, operation).Observe(took.Seconds())
+}
+
+// AccountRefusals returns the counter of the charges that a provider refused because of the merchant's account.
+func (m *Metrics) AccountRefusals(provider string) prometheus.Counter {
+	return m.accountRefusals.WithLabelValues(provider)
 }
 
 // Notification counts a provider webhook.

@@ -24,7 +24,8 @@ BEGIN
         RETURN;
     END IF;
     v_sums := payments.sum_repayments(p_charge => p_charge);
-    v_excess := CASE WHEN v_sums.lost > 0 THEN v_sums.final - p_charge.amount ELSE 0::bigint END;
+    -- A dispute alone can exceed the payment if an exchange rate has changed. Only refunded money counts as an excess.
+    v_excess := CASE WHEN v_sums.lost > 0 THEN v_sums.final - greatest(p_charge.amount, v_sums.lost) ELSE 0::bigint END;
     v_stored := to_jsonb(v_excess);
 
     UPDATE payments.cases AS c

@@ -17,6 +17,7 @@ DECLARE
     v_moved    boolean := (p_after.status, p_after.failure_kind) IS DISTINCT FROM (p_before.status, p_before.failure_kind);
     v_evidence payments.evidence := p_evidence;
     v_reversed boolean;
+    v_submitted_at timestamptz;
 BEGIN
     IF p_after.status <> 'succeeded' THEN
         IF v_moved OR p_before.debiting AND NOT p_after.debiting THEN
@@ -36,6 +37,15 @@ BEGIN
         -- use the time at which the charge was created.
         v_evidence.paid_at := coalesce(
             p_evidence.paid_at, CASE WHEN p_before.direct AND payments.blocks_order(p_charge => p_before) THEN p_before.created_at END);
+        -- A card that awaited its funds before the order's cancel was paid before it, whenever the money arrives.
+        IF p_before.direct AND p_before.submitted THEN
+            SELECT max(j.at) INTO v_submitted_at
+              FROM payments.journal AS j
+              JOIN payments.orders AS o ON o.merchant = j.merchant AND o.order_id = j.order_id
+             WHERE j.merchant = p_after.merchant AND j.order_id = p_after.order_id AND j.charge_id = p_after.movement_id
+               AND j.event = 'charge_submitted' AND j.at < o.cancelled_at;
+            v_evidence.paid_at := coalesce(v_submitted_at, v_evidence.paid_at);
+        END IF;
         PERFORM payments.credit_payment(p_charge => p_after, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
     END IF;
     -- Evidence other than a webhook may give the total refunded so far. Record that total only if the whole payment

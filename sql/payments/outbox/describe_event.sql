@@ -41,7 +41,7 @@ BEGIN
               FROM payments.outbox AS e
              WHERE e.merchant = p_event.merchant AND e.order_id = p_event.order_id AND e.created_at < p_event.created_at;
         END IF;
-    ELSIF p_event.kind IN ('refund_notice', 'refund_failed') THEN
+    ELSIF p_event.kind IN ('refund_notice', 'refund_failed', 'duplicate_refund_failed') THEN
         SELECT * INTO v_retry
           FROM payments.movements AS m WHERE m.merchant = p_event.merchant AND m.movement_id = p_event.reference AND m.retry_of IS NOT NULL;
     END IF;

@@ -25,10 +25,11 @@ BEGIN
       INTO v_created_at, v_earlier, v_last_kind
       FROM payments.outbox AS e
      WHERE e.merchant = p_merchant AND e.order_id = p_order_id;
-    -- Each event is recorded only once, with two exceptions. A refund or dispute event may repeat if the opposite
+    -- Each event is recorded only once, with these exceptions. A refund or dispute event may repeat if the opposite
     -- result came in between. debit_failed may repeat because a buyer can start one bank debit after another on the
-    -- same charge.
-    IF v_earlier > 0 AND p_kind <> 'debit_failed' AND (v_last_kind = p_kind OR p_kind <> ALL (c_reversible)) THEN
+    -- same charge, and dispute_reduced because each one has a new amount.
+    IF v_earlier > 0 AND p_kind NOT IN ('debit_failed', 'dispute_reduced')
+        AND (v_last_kind = p_kind OR p_kind <> ALL (c_reversible)) THEN
         RETURN;
     END IF;
 
@@ -50,7 +51,7 @@ BEGIN
            SET withdrawn_at = v_now
           FROM payments.movements AS m
          WHERE e.merchant = p_merchant AND e.order_id = p_order_id AND e.withdrawn_at IS NULL
-           AND m.merchant = e.merchant AND m.movement_id = e.reference
+           AND m.merchant = e.merchant AND m.movement_id = e.reference AND e.kind <> 'duplicate_refund_failed'
            AND coalesce(m.retry_of, m.movement_id) = coalesce(v_refund.retry_of, p_reference)
            AND (e.reference = p_reference OR e.kind = 'refund_failed' AND NOT v_outdated);
     END IF;

@@ -117,6 +117,17 @@ BEGIN
         END IF;
         PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id, p_kind => 'refund_failed',
                                     p_reference => p_refund.movement_id);
+        -- If the refund was paid twice, it still stands, so that event is not sent. But the shop has counted both
+        -- payouts, because a refunded_twice case told it to.
+        IF p_before = 'succeeded' THEN
+            PERFORM 1 FROM payments.movements AS m
+              WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id
+                AND coalesce(m.retry_of, m.movement_id) = v_id AND (m.status = 'succeeded') IS TRUE;
+            IF FOUND THEN
+                PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id,
+                                            p_kind => 'duplicate_refund_failed', p_reference => p_refund.movement_id);
+            END IF;
+        END IF;
         IF v_current.status = 'failed' AND v_unseen THEN
             PERFORM payments.open_refund_case(p_refund => p_refund, p_kind => 'refund_failed', p_code => p_refund.failure_code);
         END IF;

@@ -143,8 +143,13 @@ BEGIN
     -- told to wait and call again. If the wait is longer, the refund is queued for the reconciler.
     v_turn := payments.find_refund_turn(p_charge => v_charge, p_gaps => p_gaps, p_after_queue => true);
     v_wait := v_turn - clock_timestamp();
-    IF v_wait > interval '0' AND v_wait <= c_patience THEN
-        v_result := payments.reject_request(p_request => v_request, p_outcome => 'wait_first', p_attempt => NULL);
+    v_outcome := CASE
+        WHEN v_wait > interval '0' AND v_wait <= c_patience THEN 'wait_first'
+        -- A retry cannot be queued if its earlier request never got a result (see below). Sending it now would only
+        -- leave it in doubt again, so the client has to wait.
+        WHEN v_wait > c_patience AND v_row.request_state = 'in_flight' AND NOT v_row.spent THEN 'refund_in_progress' END;
+    IF v_outcome IS NOT NULL THEN
+        v_result := payments.reject_request(p_request => v_request, p_outcome => v_outcome, p_attempt => NULL);
         v_result.retry_after_ms := ceil(extract(epoch FROM v_wait) * 1000)::int;
         RETURN v_result;
     END IF;
@@ -177,7 +182,7 @@ COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, t
   refund_exceeds_capture  the refunds would exceed the payment.
   refund_mismatch         the refund ID belongs to another payment or amount.
   refund_exists           the refund was made under another key, see movement; or it has failed and is_refund_replaced.
-  refund_in_progress      another refund of the order has no result yet; retry after retry_after_ms.
+  refund_in_progress      another refund of the order has no result yet, or is too recent; retry after retry_after_ms.
   charge_disputed         the payment is disputed.
 After all but claimed, the key is free again. p_accounts: {account: {"prefix": text}}. p_token: random,
 and the same when p_again says that the response to this same call was lost. p_gaps: {provider: least interval between two refunds

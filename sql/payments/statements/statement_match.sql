@@ -54,19 +54,21 @@ BEGIN
          WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.kind = 'dispute' AND m.of_id = v_charge.movement_id
          ORDER BY m.amount = abs(p_line.amount) DESC, m.created_at
          LIMIT 1;
-        -- A dispute that the merchant won is stored with the status failed.
-        v_line.difference := CASE WHEN NOT FOUND OR p_line.kind = 'dispute_won' AND v_attempt.status <> 'failed' THEN 'disputed' END;
+        -- A dispute that the merchant won is stored with the status failed. A partly won one has "reinstated".
+        v_line.difference := CASE WHEN NOT FOUND OR p_line.kind = 'dispute_won' AND v_attempt.status <> 'failed'
+                                                    AND v_attempt.reinstated IS NULL THEN 'disputed' END;
     ELSIF v_match.outcome = 'unknown_refund' AND v_charge.failure_kind = 'returned' THEN
         v_line.difference := NULL; -- our cancel returned the payment
     ELSIF v_match.outcome = 'unknown_refund' AND p_line.difference IN ('unsettled', 'awaited')
         AND p_now < coalesce(p_line.queried_at, p_now) + c_query_time
     THEN
-        -- payonce does not know this refund. The refunded charge may be an extra payment, on an order that another
-        -- charge paid. The case for an extra payment advises a refund, which an operator may have made in the
-        -- provider's portal. So for an extra payment only, wait until payonce has queried the provider. That query
+        -- payonce does not know this refund. The refunded charge may be an extra payment, on a closed order or one
+        -- that another charge paid. The case for an extra payment advises a refund, which an operator may have made in
+        -- the provider's portal. So for an extra payment only, wait until payonce has queried the provider. That query
         -- usually records the refund.
         PERFORM 1 FROM payments.orders AS o
-          WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id AND o.paid_charge_id <> v_charge.movement_id;
+          WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id
+            AND o.paid_charge_id IS DISTINCT FROM v_charge.movement_id;
         IF FOUND THEN
             v_line.difference := 'awaited';
             v_line.queried_at := coalesce(p_line.queried_at, p_now);

@@ -16,7 +16,11 @@ DECLARE
     c_warnings CONSTANT text[] := payments.list_case_kinds(p_trait => 'warning');
     v_now      timestamptz := clock_timestamp();
     v_id       text := 'dp_' || replace(gen_random_uuid()::text, '-', '');
-    v_amount   bigint := coalesce(CASE WHEN (p_evidence.currency <> p_charge.currency) IS NOT TRUE THEN p_evidence.dispute_amount END, p_charge.amount);
+    -- A dispute costs what was withdrawn, less what was returned.
+    v_amount   bigint := coalesce(CASE WHEN (p_evidence.currency <> p_charge.currency) IS NOT TRUE
+                                       THEN p_evidence.dispute_amount - coalesce(p_evidence.reinstated, 0) END,
+                                  p_charge.amount);
+    v_kind     text := p_event;
     v_evidence payments.evidence := p_evidence;
     v_detail   jsonb;
     v_old      payments.movements;
@@ -52,8 +56,16 @@ BEGIN
         v_evidence.result := CASE WHEN p_event = 'dispute_opened' THEN 'pending' WHEN p_event = 'dispute_lost' THEN 'succeeded' ELSE 'declined' END;
         v_row := payments.apply_transition(p_attempt => v_old, p_evidence => v_evidence);
         IF v_row.status = v_old.status THEN
-            RETURN;
+            IF p_event <> 'dispute_lost' OR (p_evidence.reinstated > coalesce(v_old.reinstated, 0)) IS NOT TRUE THEN
+                RETURN;
+            END IF;
+            -- The shop already knows of the loss, and might book a second dispute_lost as another one.
+            v_kind := 'dispute_reduced';
         END IF;
+        UPDATE payments.movements AS m
+           SET amount = v_amount, reinstated = p_evidence.reinstated
+         WHERE m.merchant = v_old.merchant AND m.movement_id = v_old.movement_id
+           AND m.reinstated IS DISTINCT FROM p_evidence.reinstated;
         PERFORM payments.write_journal(p_attempt => v_row, p_event => p_event, p_detail => v_detail);
     END IF;
 
@@ -64,7 +76,7 @@ BEGIN
     END IF;
     IF v_row.movement_id IS NOT NULL THEN
         -- This must come after open_case, because the merchant webhook takes its reason and deadline from the case.
-        PERFORM payments.emit_event(p_merchant => v_row.merchant, p_order_id => v_row.order_id, p_kind => p_event, p_reference => v_row.movement_id);
+        PERFORM payments.emit_event(p_merchant => v_row.merchant, p_order_id => v_row.order_id, p_kind => v_kind, p_reference => v_row.movement_id);
     END IF;
     -- Resolve the cases that this event makes obsolete:
     --   - A dispute event resolves every warning case of the payment.

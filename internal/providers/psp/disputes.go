@@ -1,0 +1,19 @@
+package psp
+
+import (
+	"context"
+	"time"
+)
+
+// DisputeReader is a Provider that can be asked about a dispute whose webhook may have been missed.
+type DisputeReader interface {
+	// QueryDispute returns the result of a payment's dispute in the form of its webhook, or EventOther if there is no
+	// result yet. number is the payment's merchant reference.
+	QueryDispute(ctx context.Context, number, disputeID string) (Notification, error)
+}
+
+// DisputeLister is a Provider that can also list the disputes that payonce has not heard of.
+type DisputeLister interface {
+	// ListDisputeEvents is like EventLister.ListEvents, but only for disputes, inquiries and fraud warnings.
+	ListDisputeEvents(ctx context.Context, since time.Time, apply func(Notification) error) error
+}
