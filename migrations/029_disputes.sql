@@ -8,8 +8,8 @@ COMMENT ON COLUMN payments.movements.reinstated IS
 COMMENT ON COLUMN payments.evidence.reinstated IS 'The part of dispute_amount that the merchant has got back.';
 
 CREATE TABLE payments.dispute_checks (
-    account      text NOT NULL,
-    provider     text NOT NULL,
+    account      text COLLATE "C" NOT NULL,
+    provider     text COLLATE "C" NOT NULL,
     began_at     timestamptz NOT NULL,
     listed_until timestamptz,
     PRIMARY KEY (account, provider)

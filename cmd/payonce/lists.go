@@ -26,6 +26,8 @@ type listing[T any] struct {
 
 	query               operator.Query
 	day, from, to, zone string
+	// isForPerson means that the output is a terminal, so no program reads the table.
+	isForPerson bool
 }
 
 func (l *listing[T]) command(cmd *cobra.Command) *cobra.Command {
@@ -50,6 +52,7 @@ CSV has all rows unless you give --limit. Connect as the owner of the schemas.`
 			if err != nil {
 				return err
 			}
+			l.isForPerson = measureTerminal(cmd.OutOrStdout()) > 0
 			return l.shown(i18n.Locale{Zone: zone}).print(cmd, rows, l.query.Limit)
 		})
 	}
@@ -165,7 +168,8 @@ func paymentList(
 	if kind == operator.ListRefunds {
 		states, note = operator.RefundStates, "REASON"
 	}
-	return &listing[operator.PaymentLine]{
+	l := new(listing[operator.PaymentLine])
+	*l = listing[operator.PaymentLine]{
 		list: kind, states: states, read: read,
 		shown: func(v i18n.Locale) list[operator.PaymentLine] {
 			head := "TIME\tORDER\t" + title + "\tSTATE\tAMOUNT\tPROVIDER\tTRANSACTION ID\tWHY\t" + note + "\tSUBJECT"
@@ -179,6 +183,9 @@ func paymentList(
 				} else if p.Manual && p.Status != "failed" {
 					because = "Repaid outside the provider."
 				}
+				if l.isForPerson {
+					p.Status = p.ShownAs
+				}
 				noted := map[string]string{"DISPUTE": p.Dispute, "REASON": p.Reason}[note]
 				return []string{
 					formatTime(v, p.CreatedAt), p.OrderID, p.ID, p.Status, amount(p.Amount, p.Currency), p.Provider, derefOrDash(p.TradeNo), because,
@@ -187,6 +194,7 @@ func paymentList(
 			}}
 		},
 	}
+	return l
 }
 
 func zoneFlag(cmd *cobra.Command, zone *string) {

@@ -38,5 +38,5 @@ func TestOrdersRecordAndReverseARepayment(t *testing.T) {
 	act(0, "T1", "reverse-repayment", "tea")
 	require.Contains(t, run(0, "show", "tea", "--json"), `"refundable": 1000`)
 	require.Contains(t, run(0, "show", "tea", "--json"), `"action": "check_repayment"`)
-	require.Contains(t, act(exitRefused, "T1", "record-repayment", "tea", "3.00"), "another reference")
+	require.Contains(t, act(exitRefused, "T1", "record-repayment", "tea", "3.00"), "reverse it first")
 }

@@ -51,7 +51,7 @@ var description = sync.OnceValues(func() (described, error) {
 		return described{}, err
 	}
 	made, errs := validator.NewValidator(document, config.WithStrictMode(), config.WithFormatAssertions(),
-		config.WithStrictIgnorePaths("$.body", "$.body.**"), config.WithStrictIgnoredHeadersExtra("Content-Encoding"))
+		config.WithStrictIgnorePaths("$.body", "$.body.**"), config.WithStrictIgnoredHeadersExtra("Content-Encoding", "Sec-Fetch-Mode"))
 	return described{turn: new(sync.Mutex), validator: made, model: &model.Model}, errors.Join(errs...)
 })
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
@@ -48,6 +49,7 @@ func TestClientsOfOpenAPIGenerators(t *testing.T) {
 			dir := t.TempDir()
 			require.NoError(t, os.CopyFS(dir, os.DirFS(sources)))
 			shop, p := generate(t, dir), newPurchase(t, stripeVisa)
+			p.simulator.SetBuyer(pspsim.BuyerAtOnce)
 			require.Equal(t, `charge_declined new_key
 succeeded
 order_paid never 1000

@@ -200,7 +200,7 @@ func checkChargeRefusals(t *testing.T, filter methodFilter) {
 // its order still accepts a new charge.
 func TestDeclineEndsItsChargeAndNotItsOrder(t *testing.T) {
 	t.Parallel()
-	forEachMethod(t, slices.Concat(debitMethods, buyerMethods), func(t *testing.T, p *purchase) {
+	forEachMethod(t, slices.Concat(debitMethods, walletMethods), func(t *testing.T, p *purchase) {
 		p.fail("charge", "decline", 1)
 		refusal := p.expect(p.tap("k1"), http.StatusPaymentRequired, "code", "charge_declined", "retry", "new_key")
 		p.obey(refusal)

@@ -24,7 +24,12 @@ func (f *fouls) answer() psp.Result {
 	return psp.Result{Verdict: f.verdict, TradeNo: foul, Code: foul, Message: foul, Next: map[string]string{foul: foul}}
 }
 
-func (f *fouls) Charge(context.Context, psp.ChargeRequest) psp.Result      { return f.answer() }
+func (f *fouls) Charge(context.Context, psp.ChargeRequest) psp.Result {
+	result := f.answer()
+	result.Ended = f.verdict == psp.Terminal // Otherwise an unknown code would be no decline.
+	return result
+}
+
 func (f *fouls) Query(context.Context, psp.Trade) psp.Result               { return f.answer() }
 func (f *fouls) Refund(context.Context, psp.RefundRequest) psp.Result      { return f.answer() }
 func (f *fouls) QueryRefund(context.Context, psp.RefundRequest) psp.Result { return f.answer() }

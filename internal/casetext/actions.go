@@ -149,7 +149,7 @@ var revisedSteps = map[Action]i18n.Text{
 	},
 	CheckRepayment: {
 		"Do not refund yet: an operator recorded this repayment[, reference {trade_no},] and it was reversed. The order's timeline says why. " +
-			"If the record was a mistake, close this case, or record the right amount under the same reference. " +
+			"If the record was a mistake, close this case. Recording the right amount under its reference closes it too. " +
 			"If the money came back and the buyer is still owed it, refund it, or repay it and record that.",
 		"请暂勿退款：这笔线下退款[（凭证号{trade_no}）]由人工登记，随后被撤销，原因见订单的时间线。" +
 			"如果是登记有误，请直接关闭本事项，或使用同一凭证号登记正确金额；如果款项被退回且仍应退给买家，请发起退款，或再次线下退款并登记。",

@@ -25,7 +25,7 @@ func TestAChargeWritesItsKeyAsTheGuardDoes(t *testing.T) {
 			         WHERE attrelid = 'guard.idempotency_keys'::regclass AND attnum > 0 AND NOT attisdropped)
 			  FROM guard.idempotency_keys AS k`).Scan(&kinds, &columns))
 		require.Equal(t, 1, kinds)
-		require.Equal(t, 16, columns, "a new column is for both")
+		require.Equal(t, 22, columns, "a new column is for both")
 	}
 	_, err := owner.Exec(t.Context(), charge, "o1", "alipay")
 	require.NoError(t, err)

@@ -198,7 +198,8 @@ func (p *Proxy) readBody(w http.ResponseWriter, r *http.Request, limit int64) ([
 		refused := httpserver.BodyTooLarge.Detail(fmt.Sprintf("At most %d bytes.", limit))
 		return nil, &refused
 	case err != nil:
-		refused := httpserver.BodyMalformed.Detail("The body ended too early.")
+		httpserver.RetryAfter(w, time.Second)
+		refused := httpserver.BodyIncomplete.Problem()
 		return nil, &refused
 	}
 	return body, nil

@@ -292,7 +292,7 @@ func protocolCases() map[string]conformance {
 			steps: []step{
 				{
 					raw:  "POST /pay HTTP/1.1\r\nHost: shop\r\nIdempotency-Key: KEY\r\nX-Case: KEY\r\nContent-Length: 8\r\n\r\nbody",
-					done: true, want: want{status: 400, code: "body_malformed"},
+					done: true, want: want{status: 408, code: "body_incomplete"},
 				},
 				{body: "whole", want: isMade},
 			},

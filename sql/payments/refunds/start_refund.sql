@@ -143,11 +143,13 @@ BEGIN
     -- told to wait and call again. If the wait is longer, the refund is queued for the reconciler.
     v_turn := payments.find_refund_turn(p_charge => v_charge, p_gaps => p_gaps, p_after_queue => true);
     v_wait := v_turn - clock_timestamp();
-    v_outcome := CASE
-        WHEN v_wait > interval '0' AND v_wait <= c_patience THEN 'wait_first'
+    IF v_wait > interval '0' AND v_wait <= c_patience THEN
+        v_outcome := 'wait_first';
+    ELSIF v_wait > c_patience AND v_row.request_state = 'in_flight' AND NOT v_row.spent THEN
         -- A retry cannot be queued if its earlier request never got a result (see below). Sending it now would only
         -- leave it in doubt again, so the client has to wait.
-        WHEN v_wait > c_patience AND v_row.request_state = 'in_flight' AND NOT v_row.spent THEN 'refund_in_progress' END;
+        v_outcome := 'refund_in_progress';
+    END IF;
     IF v_outcome IS NOT NULL THEN
         v_result := payments.reject_request(p_request => v_request, p_outcome => v_outcome, p_attempt => NULL);
         v_result.retry_after_ms := ceil(extract(epoch FROM v_wait) * 1000)::int;
