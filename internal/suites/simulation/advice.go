@@ -52,6 +52,7 @@ func (w *world) findHarm(k task) string {
 	// knows that case's second payment only from a statement, and so never learns that the payment was refunded.
 	refundsTheRest := k.Kind != "paid_twice" && slices.Contains([]casetext.Action{
 		casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments, casetext.DeliverOrRefund,
+		casetext.RepayOutside,
 	}, k.action)
 	switch {
 	case k.action == casetext.RefundAgain && k.amount > t.left(), refundsTheRest && t.left() <= 0:

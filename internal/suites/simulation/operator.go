@@ -103,7 +103,9 @@ func (w *world) followAdvice(s *shop, reported *reportedCase, r *rand.Rand) {
 	case casetext.AwaitRetry, casetext.AwaitRefund, casetext.AwaitDispute, casetext.AwaitFunds, casetext.EndCharge,
 		casetext.Contest, casetext.RespondToInquiry, casetext.CheckRepayment, casetext.StopDelivery, casetext.Investigate: // These move no money.
 	case casetext.RepayOutside:
-		w.violateOrderf(k.trade.order, "harmful_advice/no_partial_dispute", "case %s says %s, but banks here dispute only whole payments", k.Kind, k.action)
+		if k.trade.reinstated == 0 { // Only a partly won dispute leaves money that no refund can return.
+			w.violateOrderf(k.trade.order, "harmful_advice/no_partial_dispute", "case %s says %s", k.Kind, k.action)
+		}
 	}
 }
 
