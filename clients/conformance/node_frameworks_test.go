@@ -11,10 +11,11 @@ import (
 )
 
 // TestNodePrisma6 repeats the package's tests that have Prisma in their names on its oldest supported version.
+// That version has no tx.$transaction, so only ambient joining can nest a transaction.
 func TestNodePrisma6(t *testing.T) {
 	t.Parallel()
 	runNodeSuite(t, "PAYONCE_TEST_PRISMA=../conformance/frameworks/prisma6",
-		"npm", "test", "--", "--test-name-pattern=/prisma/i")
+		"npm", "test", "--", "--test-name-pattern=/prisma/i", "--test-skip-pattern=without ambient joining.*can nest")
 }
 
 func TestNodeFastifyRecipe(t *testing.T) {

@@ -44,7 +44,7 @@ export const nothing: null = (await guard.run('jobs', '1', null, async (claim: C
 export const findDelay = (error: unknown) => error instanceof InProgressError ? error.retryAfter : 0
 
 guard.express({ scope: 'shop', note: (req: LoggedIn) => ({ user: req.user.id }) })
-await guard.reconcile(builder, async (doubt) => [doubt.reference('charge')], async (tx: Knex.Transaction, doubt, ids) => {
+await guard.reconcile(builder, (doubt) => [doubt.reference('charge')], async (tx: Knex.Transaction, doubt, ids) => {
   await tx('orders').insert({ user: doubt.note.user, charge: ids[0].toLowerCase() })
   return Verdict.paid({ status: 201 })
 })

@@ -36,7 +36,8 @@ class InDoubtError extends RunError {
 
   /** @param {Trace} [trace] */
   constructor (trace) {
-    super(`an attempt with this key did not finish, and may have done the work; check before you repeat it${cite(trace)}`)
+    const problem = 'an attempt with this key did not finish, and may have done the work'
+    super(`${problem}; check before you repeat it${cite(trace)}`)
     this.downstreamKey = trace?.downstreamKey
     this.firstAttemptAt = trace?.firstAttemptAt
   }

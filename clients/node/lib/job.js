@@ -120,7 +120,7 @@ async function runJob (base, warn, scope, key, args, work, given) {
   if (reply.status === STILL_RUNNING) throw new InProgressError(options.lease)
   if (!declared && (!reply.body || reply.body.length > options.limit)) {
     const problem = reply.body ? 'is too large' : 'is not JSON'
-    console.error(`payonce: a job's result ${problem}, so later calls get ResultNotStoredError: ${describeKey(started)}`)
+    console.error(`payonce: a job's result ${problem}; later calls get ResultNotStoredError: ${describeKey(started)}`)
   }
   return { value: reply.body ? JSON.parse(reply.body.toString()) : value, replayed: false }
 }

@@ -32,7 +32,9 @@ function serializeNote (note, name = 'note', serialize = serializeResult) {
  * @type {(downstreamKey: string) => (step: string) => string}
  */
 const bindReference = (downstreamKey) => (step) => {
-  if (typeof step !== 'string' || !/^[^\0\p{Surrogate}]+$/u.test(step)) throw new TypeError('step must be non-empty text')
+  if (typeof step !== 'string' || !/^[^\0\p{Surrogate}]+$/u.test(step)) {
+    throw new TypeError('step must be non-empty text')
+  }
   if (!downstreamKey) throw new TypeError('this key is not stored, so it has no references')
   const digest = createHash('sha256').update(`${downstreamKey}:${step}`).digest()
   return Array.from(digest.subarray(0, 20), (byte) => ALPHABET[byte % 32]).join('')
@@ -57,7 +59,8 @@ function logDoubt (doubt, reason) {
   console.warn(`payonce: ${reason}, so its key is in doubt: ${describeKey(doubt)}`)
 }
 
-/** @type {(row: { downstream_key: string, first_attempt_at: number }) => { downstreamKey: string, firstAttemptAt: Date }} */
-const readTrace = (row) => ({ downstreamKey: row.downstream_key, firstAttemptAt: new Date(row.first_attempt_at * 1000) })
+/** @param {{ downstream_key: string, first_attempt_at: number }} row */
+const readTrace = (row) =>
+  ({ downstreamKey: row.downstream_key, firstAttemptAt: new Date(row.first_attempt_at * 1000) })
 
 module.exports = { bindReference, describeKey, logDoubt, readTrace, serializeNote }

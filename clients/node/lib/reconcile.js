@@ -1,5 +1,5 @@
 'use strict'
-// Implements Guard.reconcile and Guard.confirmPaid. The guard's SQL decides which keys are due and which verdicts count.
+// Implements Guard.reconcile and Guard.confirmPaid. The SQL decides which keys are due and which verdicts count.
 /** @import { Database, Row } from './database' */
 /** @import { Base } from './route' */
 /** @import { Layer } from './transaction' */
@@ -102,7 +102,9 @@ async function settleKey ({ database, layer, ambient }, holder, settle) {
 async function reconcile (base, client, lookUp, settle, options = {}) {
   const { match = {}, limit = 1000, ambient = true, signal, ...others } = options
   if (Object.keys(others).length > 0) throw new TypeError(`reconcile has no option ${Object.keys(others).join(', ')}`)
-  if ([lookUp, settle].some((step) => typeof step !== 'function')) throw new TypeError('lookUp and settle must be functions')
+  if ([lookUp, settle].some((step) => typeof step !== 'function')) {
+    throw new TypeError('lookUp and settle must be functions')
+  }
   if (!(Number.isInteger(limit) && limit > 0)) throw new RangeError('limit must be a whole number above 0')
   const filter = serializeNote(match, 'match', serializeArguments) // omitting an undefined member would match too much
   const counts = { paid: 0, unpaid: 0, unknown: 0, stale: 0, failed: 0 }

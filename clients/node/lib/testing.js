@@ -8,6 +8,7 @@ const { findLayer, findOtherDatabase } = require('./layers')
 const { isFixture } = require('./layers/fixture')
 const { isPool } = require('./layers/pg')
 const { joinPortably } = require('./layers/portable')
+const { findProvider } = require('./layers/private')
 const { isDataSource } = require('./layers/typeorm')
 const { bindReference } = require('./note')
 const { reset } = require('./reset')
@@ -15,8 +16,9 @@ const { testing } = require('./setup')
 
 const NO_TX = { query () { throw new Error('this stand-in claim has no transaction; pass tx to useStandIn or createClaim') } }
 
-const inventKey = (/** @type {string} */ downstreamKey = randomUUID()) =>
-  ({ scope: 'test', key: randomUUID(), downstreamKey, reference: bindReference(downstreamKey), firstAttemptAt: new Date() })
+const inventKey = (/** @type {string} */ downstreamKey = randomUUID()) => ({
+  scope: 'test', key: randomUUID(), downstreamKey, reference: bindReference(downstreamKey), firstAttemptAt: new Date()
+})
 
 /** @type {typeof api.createDoubt} */
 const createDoubt = (values) => ({ ...inventKey(values.downstreamKey), response: null, ...values })
@@ -38,7 +40,7 @@ const createClaim = (values) => /** @type {any} */ ({
  */
 function isConnectable (client) {
   if (isDataSource(client)) return client.isInitialized && (client.options.type !== 'postgres' || isPool(client.driver.master))
-  return typeof client?._activeProvider === 'string' || typeof client?.client?.driverName === 'string' || [client, client?.$client].some(isPool) || isFixture(client)
+  return typeof findProvider(client) === 'string' || typeof client?.client?.driverName === 'string' || [client, client?.$client].some(isPool) || isFixture(client)
 }
 
 /** Takes the place of the guard's SQL. It decides nothing, so every request runs its handler. */

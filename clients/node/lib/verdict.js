@@ -11,11 +11,12 @@ const { serializeResult } = require('./json')
  */
 function encodeResponse (response) {
   const isJob = Object.keys(response ?? {}).join() === 'value'
-  const { status, body, headers = {}, ...others } = isJob ? { status: 200, body: response.value ?? null } : response ?? {}
+  const { status, body, headers = {}, ...others } =
+    isJob ? { status: 200, body: response.value ?? null } : response ?? {}
   if (!(Number.isInteger(status) && status >= 200 && status <= 599) || Object.keys(others).length > 0) {
     throw new TypeError('a verdict needs { status, body, headers } for a route, or { value } for a job')
   }
-  if (Object.prototype.toString.call(headers) !== '[object Object]') throw new TypeError('headers must be a plain object')
+  if (Object.prototype.toString.call(headers) !== '[object Object]') throw new TypeError('headers must be plain data')
   const isJson = body !== undefined && (isJob || !Buffer.isBuffer(body))
   /** @type {Record<string, string>} */
   const stored = isJson ? { 'Content-Type': 'application/json' } : {}

@@ -6,6 +6,8 @@ const { sql } = require('drizzle-orm')
 const { drizzle } = require('drizzle-orm/node-postgres')
 const { PrismaClient } = require('generated/client')
 const { Pool } = require('pg')
+const { findBase } = require('../lib/layers/private')
+const { isInHandler } = require('../lib/transaction')
 const { connectionString } = require('./support')
 
 const INSERT = 'INSERT INTO purchases (order_id) VALUES'
@@ -16,7 +18,11 @@ const prisma = {
   close: (db) => db.$disconnect(),
   insert: async (db, orderId) => { await db.purchase.create({ data: { orderId } }) },
   raw: async (db, text) => { await db.$executeRawUnsafe(text) },
-  transact: (db, work, serializable) => db.$transaction(work, serializable && { isolationLevel: 'Serializable' })
+  transact (db, work, serializable) {
+    if (db.$transaction) return db.$transaction(work, serializable && { isolationLevel: 'Serializable' })
+    // A transaction of Prisma 6 has no $transaction. A handler nests one through the root client, and a fixture cannot.
+    return isInHandler() ? findBase(db).$transaction(() => work(db)) : work(db)
+  }
 }
 
 /** Returns a DataSource whose initialization is still running, as in an Express app that defines its routes before it connects. */

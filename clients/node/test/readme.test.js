@@ -55,7 +55,8 @@ for (const page of ['README.md', 'README.zh-CN.md']) {
     assert.deepEqual([await buy(late), await buy(reported)], ['500', '500'])
     await passTime(late, '25 hours')
     assert.equal(await buy(late), '409 outcome_unknown')
-    assert.equal(await createSender(`${url}/webhook`)(null, { body: { scope: '["acme","alice"]', key: reported } }), '204')
+    const body = { scope: '["acme","alice"]', key: reported }
+    assert.equal(await createSender(`${url}/webhook`)(null, { body }), '204')
     await fetch(`${url}/reconcile`)
     assert.deepEqual([await buy(late), await buy(reported)], ['201 replay', '201 replay'])
     const sales = await admin.query("SELECT FROM sales WHERE state = 'ordered'")

@@ -58,7 +58,7 @@ function testLayer (layer) {
     assert.deepEqual(await run(key, never, { transaction: db }), { value: 'paid', replayed: true })
   })
 
-  test("a webhook that overtakes the handler makes the only order, and the buyer gets the webhook's response", async (t) => {
+  test('a webhook that overtakes the handler makes the only order and the response', async (t) => {
     captureLog(t)
     const db = await connect(t, layer, 2)
     for (const holds of [true, false]) {
@@ -77,9 +77,10 @@ function testLayer (layer) {
         else await insert(tx, key)
         return Verdict.paid({ status: 201, body: doubt.note, headers: { Location: '/1' } })
       }
-      for (const scope of [claim.scope, ['acme', 7]]) assert.equal(await guard.confirmPaid(db, scope, key, settle), true)
+      for (const scope of [claim.scope, ['acme', 7]]) assert.ok(await guard.confirmPaid(db, scope, key, settle))
       confirmed.open()
-      assert.deepEqual([await response, send.last.headers.get('Location'), await countRows(key)], ['201 replay', '/1', 1])
+      assert.deepEqual([await response, await countRows(key)], ['201 replay', 1])
+      assert.equal(send.last.headers.get('Location'), '/1')
     }
   })
 }
@@ -174,8 +175,13 @@ test('the stand-in has references, finds no doubts, and runs a webhook in its tr
   const [db, key, mock] = [await connect(t, layers.pg, 1), createKey(), {}]
   t.after(useStandIn())
   const { value } = await run(key, (claim) => [claim.scope, claim.downstreamKey, claim.reference('a')])
-  for (const create of [createClaim, createDoubt]) assert.equal(create({ downstreamKey: value[1] }).reference('a'), value[2])
+  for (const create of [createClaim, createDoubt]) {
+    assert.equal(create({ downstreamKey: value[1] }).reference('a'), value[2])
+  }
   assert.deepEqual([value[0], await reconcile(db, key, never)], ['jobs', NONE])
-  for (const end of [Verdict.unknown, pay]) await guard.confirmPaid(db, 'jobs', key, () => layers.pg.insert(db, key).then(end))
-  assert.deepEqual([await countRows(key), await guard.confirmPaid(mock, 'jobs', key, (tx) => tx === mock && pay())], [1, true])
+  for (const end of [Verdict.unknown, pay]) {
+    await guard.confirmPaid(db, 'jobs', key, () => layers.pg.insert(db, key).then(end))
+  }
+  assert.equal(await countRows(key), 1)
+  assert.ok(await guard.confirmPaid(mock, 'jobs', key, (tx) => tx === mock && pay()))
 })

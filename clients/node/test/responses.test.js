@@ -28,13 +28,15 @@ test('only a page navigation gets a refusal as HTML, and a mismatch says that it
     const response = await post(send.url, { ...headers, 'Idempotency-Key': key })
     const { 'retry-after': delay, 'content-type': type } = response.headers
     assert.deepEqual([response.statusCode, delay, type.startsWith('text/html')], [409, '60', isPage])
-    assert.match(await text(response), isPage ? /^<!doctype.*Do not start again.*outcome_unknown/ : /^\{.*outcome_unknown/)
+    assert.match(await text(response),
+      isPage ? /^<!doctype.*Do not start again.*outcome_unknown/ : /^\{.*outcome_unknown/)
   }
 })
 
 test('a replay is decoded as its client reads it', async (t) => {
   const gigabyte = Buffer.concat(Array(64).fill(gzipSync(Buffer.alloc(16 << 20, 'paid'))))
-  for (const [encoding, body] of [['gzip', gigabyte], ['deflate', deflateSync('paid')], ['br', brotliCompressSync('paid')]]) {
+  const bodies = { gzip: gigabyte, deflate: deflateSync('paid'), br: brotliCompressSync('paid') }
+  for (const [encoding, body] of Object.entries(bodies)) {
     const guarded = guard.express({ scope: 'shop', limit: 16 << 20, store: ['Content-Length'] })
     const { url } = await serve(t, guarded, (req, res) => res.set('Content-Encoding', encoding).send(body))
     const headers = { 'Idempotency-Key': createKey() }

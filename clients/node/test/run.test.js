@@ -75,7 +75,7 @@ test('a result that JSON would lose, or that cannot be read, reaches only its fi
   for (const result of [NaN, { ids: new Set([1]) }, 1n, never, 'x'.repeat(99)]) {
     const key = createKey()
     const first = await guard.run('jobs', key, null, () => result, { limit: 100 })
-    assert.deepEqual([first, count(new RegExp(`ResultNotStoredError.*${key}`))], [{ value: result, replayed: false }, 1])
+    assert.deepEqual([first, count(new RegExp(`NotStored.*${key}`))], [{ value: result, replayed: false }, 1])
     await assert.rejects(guard.run('jobs', key, null, never, { limit: 100 }), { name: 'ResultNotStoredError', message: /too large/ })
   }
   const key = createKey()

@@ -25,8 +25,11 @@ before(async () => {
 
 test('only the named role gets access', async () => {
   assert.equal((await guard.run('jobs', 'kept', null, () => 1)).value, 1)
-  assert.equal((await admin.query("SELECT WHERE has_schema_privilege('payonce_app', $1, 'USAGE')", [schema])).rowCount, 0)
-  for (const role of ['', "a'b", 'a$&', 'a\n', '茶'.repeat(22), 7]) assert.throws(() => sql(schema, { role }), /invalid role/)
+  const usage = await admin.query("SELECT WHERE has_schema_privilege('payonce_app', $1, 'USAGE')", [schema])
+  assert.equal(usage.rowCount, 0)
+  for (const role of ['', "a'b", 'a$&', 'a\n', '茶'.repeat(22), 7]) {
+    assert.throws(() => sql(schema, { role }), /invalid role/)
+  }
 })
 
 test('check reports expired keys, and purge deletes all of them and no other', async (t) => {

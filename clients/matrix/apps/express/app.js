@@ -1,5 +1,6 @@
 'use strict'
 // The fault matrix's shop in Express. ../README.md describes its routes.
+/** @import { Claim } from 'payonce' */
 
 const express = require('express')
 const { Guard } = require('payonce')
@@ -22,7 +23,7 @@ const forms = {
   'transaction-recovers': { transaction: pool, recovers: true }
 }
 
-/** @param {string} form @param {import('payonce').Claim} claim @param {{ order_id: string, write_first: boolean }} body */
+/** @param {string} form @param {Claim} claim @param {{ order_id: string, write_first: boolean }} body */
 async function buy (form, claim, { order_id: order, write_first: writeFirst }) {
   const write = () => pool.query(form === 'recovers' ? INSERT_ONCE : INSERT, [order])
   if (writeFirst) await write()

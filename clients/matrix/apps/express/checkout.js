@@ -47,7 +47,8 @@ async function settle (tx, { note, response }, charges) {
 /** @param {import('express').Express} app @param {Guard} guard @param {import('pg').Pool} pool */
 function addCheckout (app, guard, pool) {
   for (const form of ['transaction', 'transaction-recovers']) {
-    const withNote = (note) => ({ lease: 4, transaction: pool, recovers: form !== 'transaction', ...HAS_NOTES && { note } })
+    const withNote = (note) =>
+      ({ lease: 4, transaction: pool, recovers: form !== 'transaction', ...HAS_NOTES && { note } })
     const guarded = guard.express({ scope: 'shop', ...withNote((req) => req.body) })
     app.post(`/checkout/routes/${form}`, guarded, async (req, res) => {
       const { status, body } = describeResult(req.body.order_id, await checkOut(req.claim, req.body))

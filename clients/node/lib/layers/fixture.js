@@ -7,9 +7,8 @@
 const { EventEmitter } = require('node:events')
 const { Transaction } = require('../transaction')
 const { createLayer } = require('./pg')
+const { findProvider, isPrismaTransaction, readAdapter } = require('./private')
 const { isUnderTest } = require('./session')
-
-const PRISMA_MARKS = ['prisma.client.transaction.scope_context', 'prisma.client.transaction.id'].map((name) => Symbol.for(name))
 
 /** Makes one of Prisma's interactive transactions look like a pg client. */
 class PrismaConnection extends EventEmitter {
@@ -34,7 +33,7 @@ class PrismaConnection extends EventEmitter {
 /** @type {(value: any) => (() => Promise<any>) | undefined} */
 function findConnection (value) {
   if (value?.isTransaction === true && value.client?.driverName === 'pg') return () => value.client.acquireConnection()
-  if (PRISMA_MARKS.some((mark) => ['object', 'string'].includes(typeof value?.[mark])) && value._activeProvider === 'postgresql') return async () => new PrismaConnection(value)
+  if (isPrismaTransaction(value) && findProvider(value) === 'postgresql') return async () => new PrismaConnection(value)
   const client = value?.session?.client ?? value // Drizzle's transaction, or its database on one client
   return typeof client?.connectionParameters?.port === 'number' ? async () => client : undefined
 }
@@ -53,7 +52,7 @@ function joinFixture (value) {
   const acquire = /** @type {Source['acquire']} */ (findConnection(value))
   return {
     ...createLayer({ acquire, release () {}, isFull: () => false, isClosed: () => true, isShared: () => true }),
-    findSchema: () => value._engineConfig?.adapter?.options?.schema,
+    findSchema: () => readAdapter(value).schema,
     join: async (session) => Object.assign(new Transaction(session, null), { tx: value, used: true })
   }
 }

@@ -12,6 +12,7 @@ const { isFixture, isSingleConnection, joinFixture } = require('./fixture')
 const { joinKnex } = require('./knex')
 const { createLayer, isPool, joinDrizzle, joinPool } = require('./pg')
 const { joinPrisma } = require('./prisma')
+const { findBase, findProvider, readAdapter } = require('./private')
 const { findMaster, isDataSource, joinTypeOrm } = require('./typeorm')
 
 const SUPPORTED = "a pg.Pool, a client of Prisma 6 or 7, TypeORM's DataSource, or Knex or Drizzle (with $client) on a pool of pg"
@@ -38,7 +39,7 @@ function findOtherDatabase (value) {
     return found ? found[1] ?? 'sqlite' : undefined
   }
   const drizzle = /SQLite|MySql|SingleStore/.exec(value?.dialect?.constructor?.name)?.[0]
-  const name = isDataSource(value) ? value.options.type : value?._activeProvider ?? value?.client?.dialect ?? drizzle
+  const name = isDataSource(value) ? value.options.type : findProvider(value) ?? value?.client?.dialect ?? drizzle
   return typeof name === 'string' && !name.includes('postgres') && value.client?.driverName !== 'pg' ? name : undefined
 }
 
@@ -68,7 +69,7 @@ function delayClosing (client) {
     case joinTypeOrm: return [delayClose(client, 'destroy')]
     case joinKnex: return [delayClose(client.client, 'destroy'), ...delayClosing(client.client.config.connectionPool)]
     case joinPrisma:
-      return [delayClose(client._originalClient, '$disconnect'), ...delayClosing(client._engineConfig?.adapter?.externalPool)]
+      return [delayClose(findBase(client), '$disconnect'), ...delayClosing(readAdapter(client).pool)]
     default: return []
   }
 }
@@ -101,7 +102,9 @@ function followSettings (client) {
   if (single) return () => single
   if (join === joinPool || join === joinDrizzle) return () => (client.$client ?? client).options
   if (join === joinTypeOrm) return () => findMaster(client).options
-  if ((join === joinPrisma || join === joinFixture) && client._engineConfig?.adapter?.config) return () => client._engineConfig.adapter.config
+  if ((join === joinPrisma || join === joinFixture) && readAdapter(client).config) {
+    return () => readAdapter(client).config ?? {}
+  }
   if (join === joinKnex || (join === joinFixture && client.isTransaction)) {
     const dialect = client.client
     const shared = dialect.config.connectionPool

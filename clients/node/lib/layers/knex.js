@@ -6,6 +6,7 @@
 const { findContext, markTransactions, outsideTransaction } = require('../transaction')
 const { borrowClient, lendClient } = require('./client')
 const { createLayer } = require('./pg')
+const { markDisposed } = require('./private')
 
 /** @type {WeakMap<object, Source>} */
 const sources = new WeakMap()
@@ -66,7 +67,7 @@ function interceptDialect (dialect) {
   const source = {
     acquire,
     release (client, broken) {
-      if (broken) Object.assign(/** @type {any} */ (client), { __knex__disposed: true }).end().catch(() => {})
+      if (broken) markDisposed(client).end().catch(() => {})
       releaseConnection(client)
     },
     isFull: () => dialect.pool?.numUsed() >= dialect.pool?.max,

@@ -6,6 +6,7 @@
 
 const { Transaction, findContext } = require('../transaction')
 const { PrismaSession, joinEngine } = require('./prisma/engine')
+const { findProvider } = require('./private')
 const { isDataSource } = require('./typeorm')
 
 const ROLLBACK = new Error('rollback')
@@ -75,7 +76,7 @@ class PortablePrismaSession extends PrismaSession {
  * @type {(client: any) => Layer | undefined}
  */
 function joinPortably (client) {
-  if (client._activeProvider) return joinEngine(client, PortablePrismaSession)
+  if (findProvider(client)) return joinEngine(client, PortablePrismaSession)
   if (isDataSource(client)) return createLayer(client, (work) => client.transaction(work))
   if (typeof client.client?.runner !== 'function') return undefined
   interceptKnex(client.client)

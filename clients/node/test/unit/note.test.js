@@ -33,7 +33,8 @@ test('a key stays on one line of the log', () => {
 })
 
 test('a verdict refuses a response that could not be replayed', () => {
-  const mistakes = [{ value: 1 }, { json: 1 }, { body: NaN }, { headers: { Location: 'a\nb' } }, { headers: new Headers() }]
+  const mistakes =
+    [{ value: 1 }, { json: 1 }, { body: NaN }, { headers: { Location: 'a\nb' } }, { headers: new Headers() }]
   for (const response of [undefined, 201, {}, { status: 100 }, ...mistakes.map((rest) => ({ status: 201, ...rest }))]) {
     assert.throws(() => Verdict.paid(response), TypeError)
   }

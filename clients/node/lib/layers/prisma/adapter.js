@@ -11,6 +11,7 @@ const { nameStatement } = require('../../batch')
 const { hasIdleClient, isPoolFull } = require('../../connection')
 const { Transaction, findContext, outsideTransaction } = require('../../transaction')
 const { createLayer } = require('../pg')
+const { findAdapterPool, findAdapterPrototype, findBase, readTransactionOptions } = require('../private')
 const { PgSession } = require('../session')
 const { UNSUPPORTED, attach, describeIsolation, holdTransaction, intercept } = require('./client')
 
@@ -24,31 +25,19 @@ const opening = new WeakSet()
 let searching = Promise.resolve()
 
 /**
- * Whether the client uses Prisma's JavaScript query engine with a plain `@prisma/adapter-pg`, not a wrapper or a subclass of it.
- * @param {any} base
- */
-function usesPg (base) {
-  const factory = base._engineConfig?.adapter
-  return base._engine?.name === 'ClientEngine' && factory?.adapterName === '@prisma/adapter-pg' && 'externalPool' in factory &&
-    !Object.hasOwn(factory, 'connect') && Object.getPrototypeOf(Object.getPrototypeOf(factory)) === Object.prototype
-}
-
-/**
  * Finds the pg pool of Prisma's adapter, which Prisma keeps private. To find it, this function starts a dummy transaction, intercepts
  * the adapter's startTransaction to read its pool, and aborts before a connection is taken.
  * @type {(base: any) => Promise<Pool>}
  */
 async function findPool (base) {
-  const spare = await Object.create(base._engineConfig.adapter, { externalPool: { value: null } }).connect()
-  await spare.dispose()
-  const prototype = Object.getPrototypeOf(spare)
+  const prototype = await findAdapterPrototype(base)
   const { startTransaction } = prototype
   const probe = new AsyncLocalStorage()
   /** @type {Pool | undefined} */
   let pool
   prototype.startTransaction = async function (/** @type {unknown[]} */ ...args) {
     if (!probe.getStore()) return startTransaction.apply(this, args)
-    pool = this.client
+    pool = findAdapterPool(this)
     throw new Error('payonce only looked for the pool')
   }
   try {
@@ -116,10 +105,10 @@ function describeAdapter (base) {
 
 /** @type {(prisma: any) => Layer} */
 function joinAdapter (prisma) {
-  const base = prisma._originalClient
+  const base = findBase(prisma)
   const source = sources.get(base) ?? describeAdapter(base)
   sources.set(base, source)
-  const begin = nameStatement(`BEGIN ${describeIsolation(base._engineConfig.transactionOptions)}`)
+  const begin = nameStatement(`BEGIN ${describeIsolation(readTransactionOptions(base))}`)
   return {
     ...createLayer(source),
     open: (timeout) => PgSession.open(source, timeout, begin),
@@ -136,4 +125,4 @@ function joinAdapter (prisma) {
   }
 }
 
-module.exports = { joinAdapter, usesPg }
+module.exports = { joinAdapter }

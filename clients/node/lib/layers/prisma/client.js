@@ -7,6 +7,7 @@
 
 const { FINISH_TIMEOUT, PoolFullError } = require('../../connection')
 const { findContext, markCall, outsideTransaction } = require('../../transaction')
+const { REQUEST, findBase, findDescriptor, readTransactionOptions } = require('../private')
 
 const ENDS_TRANSACTION = /^\s*(?:commit|end|abort|rollback(?!\s+(?:work\s+|transaction\s+)?to\b))\b/i
 const READ = /^(?:find|count|aggregate|groupBy)/
@@ -38,9 +39,9 @@ const describeIsolation = (options) => options?.isolationLevel ? `ISOLATION LEVE
 function intercept (base) {
   const known = originals.get(base)
   if (known) return known
-  const { _request: request, $transaction: transact } = base
+  const { [REQUEST]: request, $transaction: transact } = base
 
-  base._request = async function (/** @type {any} */ params) {
+  base[REQUEST] = async function (/** @type {any} */ params) {
     const context = findContext(base)
     const transaction = params.transaction ? transactions.get(params.transaction) : context?.transaction
     if (!transaction) return request.call(this, params)
@@ -74,7 +75,7 @@ function intercept (base) {
     const tx = this === holds.get(transaction)?.prisma ? transaction.tx : this
     if (typeof work === 'function' && tx === transaction.tx) exclusive.add(nested)
     await begun
-    const deadline = performance.now() + (options?.timeout ?? base._engineConfig.transactionOptions?.timeout)
+    const deadline = performance.now() + (options?.timeout ?? readTransactionOptions(base).timeout)
     try {
       const result = await transaction.enter(async () => typeof work === 'function' ? await work(tx) : runInOrder(work), nested)
       await transaction.commitNested(nested)
@@ -103,7 +104,7 @@ async function runInOrder (calls) {
 const holdTransaction = (prisma, lifetime) => new Promise((resolve, reject) => {
   /** @param {any} tx */
   const hold = async (tx) => {
-    const descriptor = await tx._createPrismaPromise(async (/** @type {unknown} */ found) => found)
+    const descriptor = await findDescriptor(tx)
     if (descriptor?.kind !== 'itx') throw new TypeError(UNSUPPORTED)
     const commit = await new Promise((decide) => resolve({
       prisma,
@@ -116,7 +117,7 @@ const holdTransaction = (prisma, lifetime) => new Promise((resolve, reject) => {
     }))
     if (!commit) throw ROLLBACK
   }
-  const { transact } = intercept(prisma._originalClient)
+  const { transact } = intercept(findBase(prisma))
   /** @type {Promise<void>} */
   const ended = transact.call(prisma, hold, { maxWait: FINISH_TIMEOUT, timeout: lifetime }).catch((/** @type {unknown} */ error) => {
     if (error !== ROLLBACK) throw error

@@ -5,9 +5,10 @@
 /** @import { Layer, Session } from '../../transaction' */
 /** @import { Held } from './client' */
 
-const { FINISH_TIMEOUT } = require('../../connection')
+const { FINISH_TIMEOUT, PoolFullError, withDeadline } = require('../../connection')
 const contract = require('../../contract.json')
 const { Transaction } = require('../../transaction')
+const { REQUEST, findBase, readTransactionOptions } = require('../private')
 const { needsSeal } = require('../seal')
 const { attach, describeIsolation, holdTransaction, intercept } = require('./client')
 
@@ -24,16 +25,23 @@ class PrismaSession {
 
   /** @param {any} prisma */
   constructor (prisma) {
-    const base = prisma._originalClient
+    const base = findBase(prisma)
     this.#prisma = prisma
     // The guard's statements bypass the application's extensions, which could move them to another transaction.
     const { request } = intercept(base)
-    this.#client = Object.create(base, { _request: { value: (/** @type {object} */ params) => request.call(base, { ...params, transaction: this.#held?.descriptor }) } })
+    this.#client = Object.create(base, { [REQUEST]: { value: (/** @type {object} */ params) => request.call(base, { ...params, transaction: this.#held?.descriptor }) } })
   }
 
   /** @param {number} lifetime */
   async hold (lifetime) {
-    return (this.#held = await holdTransaction(this.#prisma, lifetime))
+    const holding = holdTransaction(this.#prisma, lifetime)
+    try {
+      // Prisma 6 waits for a full pool beyond its maxWait.
+      return (this.#held = await withDeadline(holding, performance.now() + FINISH_TIMEOUT, () => new PoolFullError()))
+    } catch (error) {
+      holding.then((late) => late.finish(false)).catch(() => {})
+      throw error
+    }
   }
 
   /**
@@ -64,7 +72,7 @@ class PrismaSession {
 
   /** @param {string | null} savepoint */
   async rollBackTo (savepoint) {
-    await this.execute(savepoint ? `ROLLBACK TO ${savepoint}; RELEASE ${savepoint}` : `ROLLBACK; BEGIN ${describeIsolation(this.#client._engineConfig.transactionOptions)}`)
+    await this.execute(savepoint ? `ROLLBACK TO ${savepoint}; RELEASE ${savepoint}` : `ROLLBACK; BEGIN ${describeIsolation(readTransactionOptions(this.#client))}`)
     // The rollback may have removed the seal, which makes a handler's COMMIT fail (see seal.js). If it is gone, clear #sealed, so that
     // seal() can set it again.
     if (this.#sealed && !await this.#client.$executeRawUnsafe(FIND_SEAL)) this.#sealed = undefined
@@ -102,7 +110,7 @@ class PrismaSession {
 /** @type {(prisma: any, Session?: typeof PrismaSession) => Layer} */
 const joinEngine = (prisma, Session = PrismaSession) => ({
   open: async () => new Session(prisma),
-  join: async (session, lifetime) => attach(new Transaction(session, prisma._originalClient), await /** @type {PrismaSession} */ (session).hold(lifetime))
+  join: async (session, lifetime) => attach(new Transaction(session, findBase(prisma)), await /** @type {PrismaSession} */ (session).hold(lifetime))
 })
 
 module.exports = { PrismaSession, joinEngine }

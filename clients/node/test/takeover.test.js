@@ -1,0 +1,42 @@
+'use strict'
+// Tests attempts that lose their claim's reply, or their key.
+
+const assert = require('node:assert/strict')
+const { test } = require('node:test')
+const { Guard, LeaseLostError, UnavailableError } = require('..')
+const { Connection } = require('../lib/connection')
+const { admin, captureLog, connectionString, countKeys, createKey, passTime, waitUntil } = require('./support')
+
+const guard = new Guard({ connectionString, claimTimeout: 60 })
+
+test('a claim whose reply is lost is cancelled, so that the retry runs as a first attempt', async (t) => {
+  captureLog(t)
+  const [{ run }, now] = [Connection.prototype, performance.now.bind(performance)]
+  let skipped = 0
+  t.mock.method(performance, 'now', () => now() + skipped)
+  for (const transaction of [false, true]) {
+    const key = createKey()
+    const { mock } = t.mock.method(Connection.prototype, 'run', async function (...args) {
+      const row = await run.apply(this, args)
+      if (row?.outcome !== 'claimed') return row
+      mock.restore()
+      skipped += 60000
+      throw new Error('the reply was lost')
+    })
+    const attempt = () => guard.run('jobs', key, null, ({ recovered }) => recovered, { transaction })
+    await assert.rejects(attempt(), UnavailableError)
+    await waitUntil(async () => await countKeys(key) === 0)
+    assert.deepEqual(await attempt(), { value: false, replayed: false })
+  }
+})
+
+test('hold throws after another attempt has taken the key over', async (t) => {
+  captureLog(t)
+  const [key, client] = [createKey(), await admin.connect()]
+  t.after(() => client.release(true))
+  const attempt = (work) => guard.run('jobs', key, null, work, { recovers: true, lease: 3600 })
+  await assert.rejects(attempt(async ({ hold }) => {
+    await passTime(key, '2 hours').then(() => attempt(() => 'second'))
+    await client.query('BEGIN').then(() => hold(client)).finally(() => client.query('ROLLBACK'))
+  }), LeaseLostError)
+})
