@@ -108,6 +108,7 @@ func TestKeysFind(t *testing.T) {
 		require.Equal(t, want, strings.Join(found, " "), line)
 	}
 	require.Contains(t, g.keys(exitFailed, "list", "--status=bad"), "--status must be a status such as 500")
+	require.Contains(t, g.keys(exitFailed, "list", "--state=unsetled"), "unsettled or dropped")
 	require.Contains(t, g.keys(exitFailed, "list", "--from=1/2/2026"), "2026-12-20T14:30")
 	require.Contains(t, g.keys(0, "list", "--step=pay"), one(t, g.conn, "SELECT guard.reference('"+noted+"', 'pay')"))
 	require.Contains(t, g.keys(0, "list", "--csv"), noted+`,"{""x"":""=1+1`)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -80,7 +81,7 @@ func (d *Desk) selectKeys(call string) string {
 // needsSearch reports whether a filter is beyond guard.operator_list, which is faster and exists in every guard.
 func (f Filter) needsSearch() bool {
 	return f.Text+f.Route+f.Status != "" || !f.From.IsZero() || !f.Until.IsZero() ||
-		f.State == Unsettled || f.State == Dropped
+		!slices.Contains([]string{"", "held", "in_doubt", "completed", "expired"}, f.State)
 }
 
 const fromSearch = `
