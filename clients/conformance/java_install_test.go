@@ -120,6 +120,8 @@ func TestJavaReadme(t *testing.T) {
 	sale := s.expect(t, r.withPath("/purchases?cart=1").with("Idempotency-Key", "5"), "500", "200", "200 replay").body
 	charge := p.run(`psql -XAtc "SELECT charge FROM public.sales WHERE status = 'ordered'" "$DATABASE_URL"`)
 	require.JSONEq(t, `{"charge": "`+charge+`", "status": "ordered"}`, sale)
+	require.Equal(t, "t", p.run(`psql -XAtc "SELECT expires_at > now() + '29 days' FROM guard.idempotency_keys
+		WHERE key = '5'" "$DATABASE_URL"`), "a buyer who retries days later must get the replay")
 	require.Equal(t, charge+"\npasted", p.run(`psql -XAtc 'SELECT id FROM public.bank ORDER BY id' "$DATABASE_URL"`))
 
 	charge = s.expect(t, newRequest("/invoices"), "500", "200", "200").body

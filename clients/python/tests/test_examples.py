@@ -47,6 +47,7 @@ class CheckoutTest(ExampleCase):
         await self.buy("pays again", "c", "201")
         await self.buy("pays twice", "c", "409")
         pass_time("25 hours")
+        await self.buy("pays again", "c", "201 replay")
         await self.buy("comes late", "b", "409 outcome_unknown")
         self.names["reconcile_checkouts"]()
         await self.buy("comes late", "b", "201 replay")
