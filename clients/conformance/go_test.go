@@ -71,7 +71,7 @@ func checkGoHeaderBytes(t *testing.T, s *target) {
 	}
 }
 
-// The Go package's own tests use the oldest supported version of each framework. One of them changes the server's
+// The Go package's own tests use the oldest supported version of each framework. Two of them change the server's
 // settings, so they get a server of their own.
 func TestGoPackage(t *testing.T) {
 	t.Parallel()

@@ -3,7 +3,10 @@ package integration
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
+	"io"
+	"log"
 	"net/url"
 	"os"
 	"testing"
@@ -24,6 +27,9 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	if flag.Parse(); !testing.Verbose() { // The expected errors would bury a failure.
+		log.SetOutput(io.Discard)
+	}
 	if err := useDatabase(os.Getenv("PAYONCE_TEST_DATABASE_URL"), func() { m.Run() }); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

@@ -111,11 +111,8 @@ func TestPoolThatSelectsTheTenant(t *testing.T) {
 // that PostgreSQL sends if the standby did not confirm a commit. This test's driver hides warnings, so the guard
 // repeats the key's lookup on its own pool, where it can see them. That second lookup must use the tenant's schema too.
 func TestTenantsWithAStandby(t *testing.T) {
-	f, ctx := newFixture(t), t.Context()
-	var names string
-	if f.check(f.admin.QueryRowContext(ctx, "SHOW synchronous_standby_names").Scan(&names)); names == "" {
-		t.Fatal("the server needs synchronous_standby_names, with synchronous_commit = local")
-	}
+	f := newFixture(t)
+	f.nameAbsentStandby()
 	db := sql.OpenDB(wrappedConnector{stdlib.GetConnector(*must(pgx.ParseConfig(appURL)))})
 	defer func() { _ = db.Close() }()
 	f.checkTenants(func(string) []guard.Option { return []guard.Option{guard.JoinDB(db), guard.TenantSchema(findTenant)} })
