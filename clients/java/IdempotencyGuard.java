@@ -464,7 +464,7 @@ public class IdempotencyGuard implements Filter {
                 return row;
             } catch (SQLException e) {
                 Guard.LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt: "
-                    + Values.describeKey(id.scope(), id.key(), claim.downstreamKey), e);
+                    + Values.describeKey(id.key(), claim.downstreamKey), e);
                 return Row.withError("unconfirmed", e);
             } finally {
                 if (wasInterrupted) {
@@ -480,7 +480,7 @@ public class IdempotencyGuard implements Filter {
 
         private void logDoubt(String downstreamKey, String reason) {
             if (id.key() != null) {
-                String name = Values.describeKey(id.scope(), id.key(), downstreamKey);
+                String name = Values.describeKey(id.key(), downstreamKey);
                 Guard.LOG.warning(reason + ", so its key is in doubt: " + name);
             }
         }
@@ -1580,7 +1580,7 @@ public class IdempotencyGuard implements Filter {
         /** Leaves out the note and the response, which may identify a buyer. */
         @Override
         public String toString() {
-            return Values.describeKey(scope, key, downstreamKey);
+            return Values.describeKey(key, downstreamKey);
         }
     }
 
@@ -2779,7 +2779,7 @@ public class IdempotencyGuard implements Filter {
             }
             if (failure != null) {
                 Guard.LOG.log(Level.SEVERE, "could not store a job's result, so only this caller gets it: "
-                    + Values.describeKey(id.scope(), id.key(), attempt.claim.downstreamKey), failure);
+                    + Values.describeKey(id.key(), attempt.claim.downstreamKey), failure);
                 return new RunResult<>(value, false);
             }
             return new RunResult<>(decoded, false);
@@ -3372,7 +3372,7 @@ public class IdempotencyGuard implements Filter {
                 if (e instanceof InterruptedException) {
                     Thread.currentThread().interrupt();
                 }
-                String name = Values.describeKey(scope, key, next.text("downstream_key"));
+                String name = Values.describeKey(key, next.text("downstream_key"));
                 Guard.LOG.log(Level.SEVERE, "could not reconcile " + name, e);
                 return "failed";
             }
@@ -4140,10 +4140,9 @@ public class IdempotencyGuard implements Filter {
             return reference.toString();
         }
 
-        /** Names a key in a log. The quoting keeps a client's text from forging a line. */
-        static String describeKey(String scope, String key, String downstreamKey) {
-            return "scope=%s key=%s downstream_key=%s"
-                .formatted(CanonicalJson.quote(scope), CanonicalJson.quote(key), downstreamKey);
+        /** Names a key in a log, without its scope, which may be a secret. Quoting keeps a client from forging a line. */
+        static String describeKey(String key, String downstreamKey) {
+            return "key=%s downstream_key=%s".formatted(CanonicalJson.quote(key), downstreamKey);
         }
 
         static byte[] sha256(byte[] bytes) {

@@ -72,8 +72,8 @@ func deriveReference(downstreamKey, step string) string {
 	return string(sum[:20])
 }
 
-// logDoubt logs what an operator needs to find the payment of a key in doubt.
+// logDoubt logs what an operator needs to find the payment of a key in doubt. It omits the scope, which may be a secret.
 func (a *attempt) logDoubt(ctx context.Context, level slog.Level, message string, more ...any) {
 	c := &a.claim
-	slog.With("scope", c.Scope, "key", c.Key, "downstream_key", c.DownstreamKey).Log(ctx, level, message, more...)
+	slog.With("key", c.Key, "downstream_key", c.DownstreamKey).Log(ctx, level, message, more...)
 }

@@ -76,7 +76,7 @@ func Reconcile[T any](
 		}
 		counts.Failed++
 		slog.ErrorContext(ctx, "payonce: could not reconcile a key",
-			"scope", doubt.Scope, "key", doubt.Key, "downstream_key", doubt.DownstreamKey, "error", err)
+			"key", doubt.Key, "downstream_key", doubt.DownstreamKey, "error", err)
 	}
 	return counts, nil
 }
@@ -140,7 +140,7 @@ func (r Reconciler) settle(
 	ctx context.Context, s *Route, d *Doubt, ticket any, decide func(context.Context, *Doubt) (Verdict, error),
 ) (result string, err error) {
 	// An attempt without a key lends its transaction as a route does, and claims nothing.
-	a := &attempt{route: s, tenant: r.Schema, label: slog.String("scope", d.Scope)}
+	a := &attempt{route: s, tenant: r.Schema, label: slog.String("key", d.Key)}
 	a.claim.attempt = a
 	if refused := a.open(ctx); refused != nil {
 		return "", refused.cause

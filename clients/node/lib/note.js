@@ -44,7 +44,7 @@ const bindReference = (downstreamKey) => (step) => {
  * Describes a key on one line without control characters, because its client chose it.
  * @type {(doubt: { scope: unknown, key: string, downstreamKey: string }) => string}
  */
-const describeKey = ({ scope, key, downstreamKey }) => JSON.stringify({ scope, key, downstreamKey })
+const describeKey = ({ key, downstreamKey }) => JSON.stringify({ key, downstreamKey }) // The scope may be a secret.
   .replace(/[\x7f-\x9f\u2028-\u202e]/g, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`)
 
 /**

@@ -59,8 +59,8 @@ class RouteTest(DoubtCase):
             body, look_up = b'{"note": {"buyer": "secret"}}', Mock(return_value=None)
             with self.assertLogs("payonce") as logs:
                 await self.expect("500", "409 outcome_unknown", body=body)
-            event = {"scope": "shop", "key": self.key, "downstream_key": self.claim.downstream_key}
-            self.assertEqual([line.payonce_doubt for line in logs.records if "scope=" in line.msg], [event] * 2)
+            event = {"key": self.key, "downstream_key": self.claim.downstream_key}
+            self.assertEqual([line.payonce_doubt for line in logs.records if "downstream_key=" in line.msg], [event] * 2)
             self.assertNotIn("secret", str(logs.output))
             await self.expect("422 key_reused", body=b'{"note": {}}')
             self.assertIn(b"did not finish", self.body)

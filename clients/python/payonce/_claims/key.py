@@ -214,8 +214,8 @@ class Key:
             await self._try_call(name, args, timeout)
 
     def report_doubt(self, reason: str) -> None:
-        fields = {"scope": self._name[0], "key": self._name[1], "downstream_key": self.downstream_key}
-        message = "an idempotency key is in doubt, because %s: scope=%r key=%r downstream_key=%s"
+        fields = {"key": self._name[1], "downstream_key": self.downstream_key}  # the scope may be a secret
+        message = "an idempotency key is in doubt, because %s: key=%r downstream_key=%s"
         log.warning(message, reason, *fields.values(), extra={"payonce_doubt": fields})
 
     def stop_renewing(self) -> None:

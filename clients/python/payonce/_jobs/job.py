@@ -121,8 +121,8 @@ class Job:
         if self.claim.released:
             return RunResult(value, replayed=False)
         if cause or len(body) > self._options.limit:
-            message = "%s, so only this caller gets it: scope=%r key=%r (%s)"
-            log.error(message, _NOT_STORED, self.claim.scope, self._key, cause or f"{len(body)} bytes")
+            message = "%s, so only this caller gets it: key=%r (%s)"
+            log.error(message, _NOT_STORED, self._key, cause or f"{len(body)} bytes")
         return RunResult(value if cause else decoded, replayed=False)
 
     def _read(self, answer: Response) -> RunResult:

@@ -79,7 +79,7 @@ class Reconciler:
                     raise
                 # SQLAlchemy's wrapper quotes the parameters, which include the response.
                 cause = getattr(error, "orig", None) or error
-                log.error("could not reconcile the key %r of the scope %r", doubt.key, doubt.scope, exc_info=cause)
+                log.error("could not reconcile key=%r downstream_key=%s", doubt.key, doubt.downstream_key, exc_info=cause)
                 return "failed"
 
         while not switch.is_on and counts.total() < limit:

@@ -82,7 +82,7 @@ class ReconcilerTest {
     void namesTheUnfinishedAttemptEverywhere() throws SQLException {
         Logs.take();
         Claim first = crash("a\nb", NOTED);
-        assertThat(Logs.take()).containsOnlyOnce("scope=\"s\" key=\"a\\nb\" downstream_key=" + first.downstreamKey)
+        assertThat(Logs.take()).containsOnlyOnce(": key=\"a\\nb\" downstream_key=" + first.downstreamKey)
             .doesNotContain("secret");
         DATABASE.passTime("1 hour");
         Instant began = first.firstAttemptAt.minusSeconds(3600);

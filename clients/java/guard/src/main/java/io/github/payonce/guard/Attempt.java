@@ -103,7 +103,7 @@ abstract class Attempt {
             return row;
         } catch (SQLException e) {
             Guard.LOG.log(Level.SEVERE, "could not record a response; its idempotency key may be in doubt: "
-                + Values.describeKey(id.scope(), id.key(), claim.downstreamKey), e);
+                + Values.describeKey(id.key(), claim.downstreamKey), e);
             return Row.withError("unconfirmed", e);
         } finally {
             if (wasInterrupted) {
@@ -119,7 +119,7 @@ abstract class Attempt {
 
     private void logDoubt(String downstreamKey, String reason) {
         if (id.key() != null) {
-            String name = Values.describeKey(id.scope(), id.key(), downstreamKey);
+            String name = Values.describeKey(id.key(), downstreamKey);
             Guard.LOG.warning(reason + ", so its key is in doubt: " + name);
         }
     }

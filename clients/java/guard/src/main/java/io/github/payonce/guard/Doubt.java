@@ -38,6 +38,6 @@ public record Doubt(String scope, String key, String target, Map<String, String>
     /** Leaves out the note and the response, which may identify a buyer. */
     @Override
     public String toString() {
-        return Values.describeKey(scope, key, downstreamKey);
+        return Values.describeKey(key, downstreamKey);
     }
 }

@@ -79,7 +79,7 @@ final class JobCall<T> {
         }
         if (failure != null) {
             Guard.LOG.log(Level.SEVERE, "could not store a job's result, so only this caller gets it: "
-                + Values.describeKey(id.scope(), id.key(), attempt.claim.downstreamKey), failure);
+                + Values.describeKey(id.key(), attempt.claim.downstreamKey), failure);
             return new RunResult<>(value, false);
         }
         return new RunResult<>(decoded, false);

@@ -113,7 +113,7 @@ public final class Reconciler {
             if (e instanceof InterruptedException) {
                 Thread.currentThread().interrupt();
             }
-            String name = Values.describeKey(scope, key, next.text("downstream_key"));
+            String name = Values.describeKey(key, next.text("downstream_key"));
             Guard.LOG.log(Level.SEVERE, "could not reconcile " + name, e);
             return "failed";
         }

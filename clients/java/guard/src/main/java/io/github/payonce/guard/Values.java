@@ -73,10 +73,9 @@ public final class Values {
         return reference.toString();
     }
 
-    /** Names a key in a log. The quoting keeps a client's text from forging a line. */
-    static String describeKey(String scope, String key, String downstreamKey) {
-        return "scope=%s key=%s downstream_key=%s"
-            .formatted(CanonicalJson.quote(scope), CanonicalJson.quote(key), downstreamKey);
+    /** Names a key in a log, without its scope, which may be a secret. Quoting keeps a client from forging a line. */
+    static String describeKey(String key, String downstreamKey) {
+        return "key=%s downstream_key=%s".formatted(CanonicalJson.quote(key), downstreamKey);
     }
 
     static byte[] sha256(byte[] bytes) {
