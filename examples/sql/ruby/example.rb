@@ -10,7 +10,7 @@ def checkout(db, user, key, order_id)
   request = JSON.generate(order_id: order_id)
   # The UUID must come from Ruby. It keeps the query cache from handing out the same ticket twice.
   claim = db.select_one(bind("CALL guard.start(?, ?, 'POST /charges', ?, ?, p_note => ?)",
-                             user, key, request, SecureRandom.uuid, request))
+                             user.to_s, key, request, SecureRandom.uuid, request))
   return claim unless claim['ticket']
 
   charge = call_provider(order_id, claim['downstream_key'])
