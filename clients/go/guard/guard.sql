@@ -144,6 +144,7 @@ $do$;
 
 -- Choose the role that gets access. The default, payonce_app, has members throughout the cluster, so it is not added
 -- to a guard that was installed for named roles. Before 0.7.0, only the grants of such a guard show this.
+-- If the owner revoked payonce_app's USAGE on the schema, that role does not get it back either.
 DO $do$
 DECLARE
     c_named  CONSTANT text := pg_catalog.current_setting('payonce.grantee');
@@ -154,7 +155,8 @@ BEGIN
             RAISE EXCEPTION 'role % does not exist', c_named USING ERRCODE = 'undefined_object';
         END IF;
     ELSIF (pg_catalog.obj_description(c_schema, 'pg_namespace') LIKE '%for named roles only%' OR (
-        SELECT pg_catalog.bool_and(pg_catalog.pg_get_userbyid(e.grantee) <> 'payonce_app')
+        SELECT pg_catalog.bool_and(pg_catalog.pg_get_userbyid(e.grantee) <> 'payonce_app'
+                                   OR NOT pg_catalog.has_schema_privilege(e.grantee, c_schema, 'USAGE'))
           FROM pg_catalog.pg_proc AS p, pg_catalog.aclexplode(p.proacl) AS e
          WHERE p.pronamespace = c_schema AND p.proname = 'claim' AND e.grantee NOT IN (0, p.proowner)
            AND NOT pg_catalog.has_function_privilege('public', p.oid, 'EXECUTE'))) IS NOT TRUE

@@ -36,6 +36,8 @@ func TestANamedRoleKeepsTheGuardToItself(t *testing.T) {
 		"as the owner": "CREATE SCHEMA guard AUTHORIZATION " + service + ";" + printed(t, Options{Role: service}),
 		"afterwards": current(t) + printed(t, Options{Role: service}) +
 			"REVOKE USAGE ON SCHEMA guard FROM payonce_app",
+		"by grants alone": current(t) + "DO $$BEGIN PERFORM guard.grant_access('" + service + "'); END$$;" +
+			"REVOKE USAGE ON SCHEMA guard FROM payonce_app",
 	} {
 		db := pgtest.Empty(t)
 		conn := db.Conn(t)
