@@ -233,6 +233,7 @@ func expose(t *testing.T) *exposition {
 func (e *exposition) count(ctx context.Context) {
 	m := e.metrics
 	m.UnguardedKey("default", "guard_off")
+	m.AccountRefusals("alipay").Inc()
 	for _, route := range []string{"/v1/charges", "default", "unguarded"} {
 		for _, status := range []int{0, http.StatusCreated, http.StatusServiceUnavailable} {
 			m.Request(route, http.MethodPost, status, time.Millisecond)

@@ -458,7 +458,7 @@ func TestWeChatNamesTheFieldThatIsWrong(t *testing.T) {
 		err := post("/v3/pay/transactions/"+test.product, order(test.change))
 		require.Equal(t, test.code, wechatCode(t, err), "%+v", test)
 		if test.field != "" {
-			require.ErrorContains(t, err, `"field": "`+test.field+`"`)
+			require.ErrorContains(t, err, "“/body"+test.field+"”")
 		}
 	}
 	for _, test := range []struct {
@@ -480,7 +480,7 @@ func TestWeChatNamesTheFieldThatIsWrong(t *testing.T) {
 		}
 		err := post("/v3/refund/domestic/refunds", body)
 		require.Equal(t, "400 PARAM_ERROR", wechatCode(t, err), "%+v", test)
-		require.ErrorContains(t, err, `"field": "`+test.field+`"`)
+		require.ErrorContains(t, err, "“/body"+test.field+"”")
 	}
 	_, err := client.Get(t.Context(), "https://api.mch.weixin.qq.com/v3/pay/transactions/out-trade-no/order-1")
 	require.Equal(t, "400 PARAM_ERROR", wechatCode(t, err), "the mchid is missing")
