@@ -129,9 +129,9 @@ func raceWebhook(r *round) {
 		r.await("the reconciler commits", func() bool { return r.countBlocked() > 0 })
 		b.start(func() { r.sendWebhook(b) })
 		r.await("the webhook waits for the reconciler", func() bool {
-			// On Citus, the coordinator waits for a worker that waits for the lock.
+			// On Citus, this wait is for a worker, not for a lock.
 			return r.count(`pg_stat_activity WHERE datname = current_database() AND state = 'active'
-				AND wait_event_type IN ('Lock', 'Extension')`) > 1
+				AND usename <> user AND wait_event IS NOT NULL`) > 1
 		})
 		resume()
 		r.awaitResponses()

@@ -77,7 +77,7 @@ func runMatrix(t *testing.T, d deployment, check judge) int {
 		})
 	}
 	var server *pgtest.Instance
-	turns := make(chan struct{}, 3) // The Citus cluster has connections for three apps.
+	turns := make(chan struct{}, 2) // Each connection to Citus opens more to its workers, which costs much CPU.
 	if !pgtest.OnCitus() {
 		server, turns = pgtest.Server(t, pgtest.WithSetting("max_connections", "800")), make(chan struct{}, len(apps))
 	}
