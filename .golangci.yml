@@ -28,9 +28,9 @@ linters:
             - "**/migrations/*.go"
             - "**/cmd/payonce/*.go"
             - "!**/internal/{demo,pspsim,suites,testkit}/**"
-            - "!**/cmd/payonce/dev*.go"
-            - "!**/cmd/payonce/demo.go"
-            - "!**/cmd/payonce/unguarded.go"
+            - "!**/internal/cli/dev*.go"
+            - "!**/internal/cli/demo.go"
+            - "!**/internal/cli/unguarded.go"
             - "!**/bench/**/*.go"
             - "!$test"
           deny:
@@ -44,11 +44,12 @@ linters:
         entry:
           files:
             - "**/internal/**"
-            - "!**/internal/{demo,pspsim,suites,testkit,server}/**"
+            - "!**/internal/{cli,demo,pspsim,suites,testkit,server}/**"
             - "!**/bench/**"
             - "!$test"
           deny:
             - {pkg: github.com/payonce/payonce/internal/api$, desc: entry point}
+            - {pkg: github.com/payonce/payonce/internal/cli, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/console, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/merchants, desc: entry point}
             - {pkg: github.com/payonce/payonce/internal/proxy, desc: entry point}
@@ -60,7 +61,7 @@ linters:
             - "**/internal/**"
             - "!**/internal/{demo,pspsim,suites,testkit}/**"
             - "!**/bench/**"
-            - "!**/internal/{api,console,merchants,proxy,server,verify,operator/timeline}/**"
+            - "!**/internal/{api,cli,console,merchants,proxy,server,verify,operator/timeline}/**"
             - "!$test"
           deny:
             - {pkg: github.com/payonce/payonce/internal/doctor, desc: service layer}
@@ -120,7 +121,7 @@ linters:
             - "**/internal/**"
             - "!**/internal/{demo,pspsim,suites,testkit}/**"
             - "!**/bench/**"
-            - "!**/internal/{doctor,guard/guardsql}/**"
+            - "!**/internal/{cli,doctor,guard/guardsql}/**"
             - "!$test"
           deny:
             - {pkg: github.com/payonce/payonce/migrations, desc: installers only}

@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/operator"
+)
+
+const casesHelp = `Connect as the owner of the schemas. docs/reference/cases.md explains
+each kind of case.`
+
+func newCases() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "cases",
+		Short: "List and resolve cases that need manual review",
+		Long:  casesHelp,
+	}
+	cmd.AddCommand(newCasesList(), newCasesResolve(), newCasesDeliver())
+	return cmd
+}
+
+func newCasesList() *cobra.Command {
+	var s settings
+	var filter operator.CaseFilter
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List cases by deadline, with the next step for each",
+		Long: `Lists open cases by deadline, then by age, with the next step for each.
+--state resolved lists resolved cases, newest first, with the operator and reason.
+CSV has no row limit.
+` + casesHelp,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return s.withDesk(cmd.Context(), func(desk *operator.Desk) error {
+				if getFormat(cmd) == formatCSV {
+					if slices.ContainsFunc([]string{"order", "older-than", "limit"}, cmd.Flags().Changed) {
+						return errors.New("the CSV export can be filtered only by --merchant, --state and --kind")
+					}
+					query := operator.Query{Merchant: filter.Merchant, State: filter.State, Kind: filter.Kind}
+					return desk.WriteCSV(cmd.Context(), cmd.OutOrStdout(), operator.ListCases, query, time.UTC)
+				}
+				cases, err := desk.Cases(cmd.Context(), filter)
+				if err != nil {
+					return err
+				}
+				return printCases(cmd, cases, filter.Limit)
+			})
+		},
+	}
+	s.databaseFlags(cmd.Flags())
+	cmd.Flags().StringVar(&filter.Merchant, "merchant", "", "only cases of this merchant")
+	cmd.Flags().StringVar(&filter.Kind, "kind", "", "only cases of this kind, such as second_payment")
+	cmd.Flags().StringVar(&filter.OrderID, "order", "", "only cases of this order")
+	cmd.Flags().StringVar(&filter.State, "state", "open", "only cases that are open or resolved; empty: both")
+	cmd.Flags().DurationVar(&filter.OlderThan, "older-than", 0, "only cases that were opened longer ago, such as 48h")
+	cmd.Flags().IntVar(&filter.Limit, "limit", 100, "maximum number of rows, 1 to 100000")
+	addFormatFlags(cmd, formatJSON, formatCSV)
+	return cmd
+}
+
+func newCasesResolve() *cobra.Command {
+	var b manualAction
+	cmd := &cobra.Command{
+		Use:   "resolve CASE --reason WHY",
+		Short: "Mark a case as resolved",
+		Long: `Resolves the case with this ID, which ` + "`payonce cases list`" + ` prints. It moves no
+money and changes no order: follow the case's advice first.
+` + casesHelp + `
+
+Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, resolved
+before, or no such case.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id, err := strconv.ParseInt(args[0], 10, 64)
+			if err != nil || id < 1 {
+				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", sanitize(args[0]))
+			}
+			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error { return b.resolveCase(cmd, desk, id) })
+		},
+	}
+	b.flags(cmd)
+	return cmd
+}
+
+// resolveCase asks for confirmation, resolves the case and prints the result.
+func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, id int64) error {
+	found, err := desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1})
+	if err != nil {
+		return err
+	}
+	outcome := operator.CaseNotFound
+	for _, c := range found {
+		if c.ResolvedAt == nil {
+			err = b.confirm(cmd, fmt.Sprintf("Resolve case %d (%s of order %s, open since %s: %s): it will no longer raise alerts.",
+				id, c.Kind, sanitize(c.OrderID), at(c.OpenedAt), facts(c.Detail)))
+			if err != nil {
+				return err
+			}
+		}
+		if outcome, err = desk.ResolveCase(cmd.Context(), id, b.operation.Actor, b.operation.Reason); err != nil {
+			return err
+		}
+	}
+	why := map[operator.Resolved]string{
+		operator.CaseAlreadyResolved: "was resolved before; `payonce cases list --state resolved` shows by whom and why",
+		operator.CaseNotFound:        "does not exist; `payonce cases list` prints those that are open",
+	}[outcome]
+	result := struct {
+		ID      int64             `json:"case_id"`
+		Outcome operator.Resolved `json:"outcome"`
+	}{id, outcome}
+	if why != "" {
+		return printRefusal(cmd, result, fmt.Sprintf("case %d %s", id, why))
+	}
+	return printResult(cmd, result, fmt.Sprintf("resolved case %d", id))
+}

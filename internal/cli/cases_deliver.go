@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/operator"
+)
+
+func newCasesDeliver() *cobra.Command {
+	var b manualAction
+	var account string
+	cmd := &cobra.Command{
+		Use:   "deliver CASE --account FILE",
+		Short: "Redirect an undeliverable refund to another account",
+		Long: `Redirects the refund of a refund_undelivered case to another account. FILE
+holds the provider's own fields as a JSON object; docs/psp/wechat.md lists WeChat
+Pay's. Resolve the case once the refund has arrived.
+
+The providers are configured by the environment, as for serve. ` + casesHelp + `
+
+Exit code: 0 redirected, 1 failed, 2 nothing was changed: not
+confirmed, no such open case, or the provider rejects the account.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id, err := strconv.ParseInt(args[0], 10, 64)
+			if err != nil || id < 1 {
+				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", sanitize(args[0]))
+			}
+			fields, err := readAccount(account)
+			if err != nil {
+				return err
+			}
+			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error { return b.deliver(cmd, desk, id, fields) })
+		},
+	}
+	b.databaseFlags(cmd.Flags())
+	b.merchantsFlag(cmd.Flags())
+	cmd.Flags().StringVar(&account, "account", "", "JSON file with the account, in the provider's format")
+	cmd.Flags().StringVar(&b.operation.Actor, "actor", accountName(), "operator's name, for the audit log")
+	cmd.Flags().BoolVar(&b.yes, "yes", false, "skip the confirmation prompt")
+	_ = cmd.MarkFlagRequired("account")
+	return cmd
+}
+
+// readAccount reads an account from a JSON file. Its errors never quote the file, which holds bank
+// details.
+func readAccount(path string) (map[string]string, error) {
+	content, err := os.ReadFile(path) //nolint:gosec // the operator names the file
+	if err != nil {
+		return nil, fmt.Errorf("read the account: %w", err)
+	}
+	var fields map[string]string
+	if json.Unmarshal(content, &fields) != nil || len(fields) == 0 {
+		return nil, fmt.Errorf(`%s is not a JSON object of strings, such as {"type":"MERCHANT_BANK_CARD"}`, path)
+	}
+	return fields, nil
+}
+
+func (b *manualAction) deliver(cmd *cobra.Command, desk *operator.Desk, id int64, fields map[string]string) error {
+	found, err := desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1})
+	if err != nil {
+		return err
+	}
+	if len(found) == 0 || found[0].Kind != "refund_undelivered" || found[0].ResolvedAt != nil {
+		return exitError{exitRefused, fmt.Errorf("nothing was changed: case %d is not an open refund_undelivered case", id)}
+	}
+	refundID, _ := found[0].Detail["refund_id"].(string)
+	order, err := desk.Order(cmd.Context(), found[0].Merchant, found[0].OrderID)
+	if err != nil {
+		return err
+	}
+	if err := b.confirm(cmd, fmt.Sprintf("Send refund %s of order %s to the account in the file.", sanitize(refundID), sanitize(order.ID))); err != nil {
+		return err
+	}
+	service, done, err := b.service(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer done()
+	result, err := service.Deliver(cmd.Context(), order.Merchant, refundID, fields)
+	switch {
+	case err != nil:
+		return err
+	case result.Undelivered:
+		return exitError{exitRefused, fmt.Errorf("nothing was changed: the provider responds %s %s", result.Code, result.Message)}
+	}
+	// This schedules a status query and journals who redirected the refund.
+	_, err = desk.MakeDue(cmd.Context(), order, "", refundID, b.operation.Actor)
+	_, errPrint := fmt.Fprintf(cmd.OutOrStdout(), "refund %s is on its way (%s)\n", refundID, result.Verdict)
+	return errors.Join(err, errPrint)
+}

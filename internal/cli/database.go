@@ -1,0 +1,110 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/internal/database/localpg"
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/migrations"
+)
+
+// openDatabase returns the URL of the database to use and a function that
+// stops what was started for it.
+func (s *settings) openDatabase(ctx context.Context, log *slog.Logger) (string, func(), error) {
+	if s.databaseURL != "" {
+		return s.databaseURL, func() {}, nil
+	}
+	s.autoMigrate = true
+	private, err := localpg.Start(ctx, localpg.Options{DataDir: s.dataDir, Logger: log})
+	if err != nil {
+		return "", nil, err
+	}
+	stop := func() {
+		if err := private.Stop(context.WithoutCancel(ctx)); err != nil {
+			log.Error("the private database did not stop", "error", err)
+		}
+	}
+	return private.URL(), stop, nil
+}
+
+// warnOfPrivateDatabase warns a production server that has no database URL, because its keys would not be shared with any
+// other server.
+func (s *settings) warnOfPrivateDatabase(ctx context.Context, log *slog.Logger) {
+	if s.databaseURL == "" {
+		log.WarnContext(ctx, "PAYONCE_DATABASE_URL is not set: this server uses a private database. Other servers do not see its keys, and could charge again",
+			"folder", s.dataDir)
+	}
+}
+
+// findDatabase returns the URL for a command that starts no database itself.
+func (s *settings) findDatabase(ctx context.Context) (string, error) {
+	if s.databaseURL != "" {
+		return s.databaseURL, nil
+	}
+	url, err := localpg.Running(ctx, s.dataDir)
+	if err != nil {
+		return "", fmt.Errorf("%w (--database-url names another database)", err)
+	}
+	if url == "" {
+		return "", fmt.Errorf("--database-url (PAYONCE_DATABASE_URL) is needed: no `payonce dev` runs with its database in %s", s.dataDir)
+	}
+	return url, nil
+}
+
+func (s *settings) withDatabase(ctx context.Context, do func(*pgx.Conn) error) error {
+	url, err := s.findDatabase(ctx)
+	if err != nil {
+		return err
+	}
+	return withConnection(ctx, url, do)
+}
+
+// withPool is withDatabase for commands that need several connections.
+func (s *settings) withPool(ctx context.Context, do func(*pgxpool.Pool) error) error {
+	url, err := s.findDatabase(ctx)
+	if err != nil {
+		return err
+	}
+	pool, err := postgres.Open(ctx, url)
+	if err != nil {
+		return err
+	}
+	defer pool.Close()
+	return do(pool)
+}
+
+// checkSchema applies pending migrations if autoMigrate is set, and otherwise rejects a schema of another version.
+func (s *settings) checkSchema(ctx context.Context, url string) error {
+	conn, err := postgres.Connect(ctx, url)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	if s.autoMigrate {
+		if err := migrations.Apply(ctx, conn); err != nil {
+			return err
+		}
+		if s.databaseURL == "" {
+			return guard.SchedulePurge(ctx, conn)
+		}
+		return nil
+	}
+	have, want, err := migrations.Versions(ctx, conn)
+	if err != nil {
+		return err
+	}
+	if err := migrations.Known(have, want); err != nil {
+		return err
+	}
+	if have != want {
+		return fmt.Errorf("the database has schema version %d, this payonce needs %d: "+
+			"run `payonce migrate`, or start with --auto-migrate", have, want)
+	}
+	return nil
+}

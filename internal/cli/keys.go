@@ -1,0 +1,263 @@
+package cli
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/user"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/operator"
+)
+
+const keysHelp = `A key that begins with - comes last, after --: SCOPE -- KEY.
+Connect as the owner of the schemas. docs/charged-but-no-order.md has the procedure.`
+
+func newKeys() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "keys",
+		Short: "List, inspect and manually resolve idempotency keys",
+		Long:  keysHelp,
+	}
+	cmd.AddCommand(newKeysList(), newKeysFind(), newKeysShow(), newKeysRelease(), newKeysResolve(), newKeysApply(),
+		newKeysForget(), newKeysEraseNote())
+	return cmd
+}
+
+func (s *settings) withDesk(ctx context.Context, do func(*operator.Desk) error) error {
+	return s.withPool(ctx, func(pool *pgxpool.Pool) error {
+		desk, err := operator.New(ctx, pool, api.Stored)
+		if err != nil {
+			return err
+		}
+		return do(desk)
+	})
+}
+
+func newKeysShow() *cobra.Command {
+	var s settings
+	cmd := &cobra.Command{
+		Use:   "show SCOPE KEY",
+		Short: "Show the timeline of a key",
+		Long: `Shows the timeline of a key and of the order that it charged or refunded.
+Replays are not recorded.
+` + keysHelp + `
+
+Exit code: 0 shown, 1 failed, 2 there is no such key.`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return s.withDesk(cmd.Context(), func(desk *operator.Desk) error {
+				story, err := desk.Key(cmd.Context(), args[0], args[1])
+				if errors.Is(err, operator.ErrNotFound) {
+					return exitError{exitRefused, fmt.Errorf("there is no key %s in scope %s", sanitize(args[1]), sanitize(args[0]))}
+				}
+				if err != nil {
+					return err
+				}
+				return printDocument(cmd, story, story.Story, func(out io.Writer) error { return printKeyTimeline(out, story) })
+			})
+		},
+	}
+	s.databaseFlags(cmd.Flags())
+	addFormatFlags(cmd, formatJSON)
+	return cmd
+}
+
+// manualAction has the settings that the commands for manual changes share.
+type manualAction struct {
+	settings
+	operation guard.Operation
+	yes       bool
+	attempt   string
+}
+
+func (b *manualAction) flags(cmd *cobra.Command) {
+	b.databaseFlags(cmd.Flags())
+	cmd.Flags().StringVar(&b.operation.Reason, "reason", "", "reason, for the audit log")
+	cmd.Flags().StringVar(&b.operation.Actor, "actor", accountName(), "operator's name, for the audit log")
+	cmd.Flags().BoolVar(&b.yes, "yes", false, "skip the confirmation prompt")
+	addFormatFlags(cmd, formatJSON)
+	_ = cmd.MarkFlagRequired("reason")
+}
+
+func (b *manualAction) keyFlags(cmd *cobra.Command) {
+	b.flags(cmd)
+	cmd.Flags().BoolVar(&b.operation.Force, "force", false, "take the key over even if its lease is active")
+	cmd.Flags().StringVar(&b.attempt, "attempt", "", "change nothing if another attempt has run since this one")
+}
+
+// confirm prompts for confirmation, unless --yes was given.
+func (b *manualAction) confirm(cmd *cobra.Command, question string) error {
+	if b.yes || confirmed(cmd.ErrOrStderr(), cmd.InOrStdin(), question+" Type yes to go on: ") {
+		return nil
+	}
+	return exitError{exitRefused, errors.New("not confirmed: nothing was changed (--yes does not ask)")}
+}
+
+// accountName is the name of whoever runs the program, or empty.
+func accountName() string {
+	account, err := user.Current()
+	if err != nil {
+		return os.Getenv("USER")
+	}
+	return account.Username
+}
+
+const manualExitCodes = `
+
+Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, still held,
+completed already, retried since, or no such key.`
+
+func newKeysRelease() *cobra.Command {
+	var b manualAction
+	cmd := &cobra.Command{
+		Use:   "release SCOPE KEY --reason WHY",
+		Short: "Release a key whose request had no effect",
+		Long: `Releases an unresolved key, so that a retry runs again. Use it only if you are
+certain that no money moved. With the payment API, run ` + "`payonce reconcile`" + ` first
+to query the provider. The key's charge or refund is recorded as unsent.
+` + keysHelp + manualExitCodes,
+		Args: cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return b.run(cmd, args, "Release", "the retry moves money again", func(desk *operator.Desk) (operator.Ended, error) {
+				return desk.Release(cmd.Context(), b.operation)
+			})
+		},
+	}
+	b.keyFlags(cmd)
+	return cmd
+}
+
+func newKeysResolve() *cobra.Command {
+	var b manualAction
+	var resolution operator.Resolution
+	var moved, refused bool
+	var bodyFile, contentType string
+	cmd := &cobra.Command{
+		Use:   "resolve SCOPE KEY --reason WHY (--moved | --refused | --status CODE)",
+		Short: "Resolve a key and store the response for its retries",
+		Long: `Resolves a key. For a charge or refund, give the outcome from the provider's
+dashboard, --moved or --refused; it determines the order, stock, webhooks and
+response. For any other key, give the response with --status and --body-file.
+` + keysHelp + manualExitCodes,
+		Args: cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if moved {
+				resolution.Verdict = operator.Moved
+			}
+			if refused {
+				resolution.Verdict = operator.Refused
+			}
+			if bodyFile != "" {
+				body, err := os.ReadFile(bodyFile) //nolint:gosec // the operator's own file
+				if err != nil {
+					return fmt.Errorf("read the response: %w", err)
+				}
+				resolution.Response.Body = body
+			}
+			resolution.Response.Headers = map[string]string{"Content-Type": contentType}
+			return b.run(cmd, args, "Resolve", "every retry gets this result", func(desk *operator.Desk) (operator.Ended, error) {
+				return desk.Resolve(cmd.Context(), b.operation, resolution)
+			})
+		},
+	}
+	b.keyFlags(cmd)
+	flags := cmd.Flags()
+	flags.BoolVar(&moved, "moved", false, "the provider moved the money")
+	flags.BoolVar(&refused, "refused", false, "the provider declined")
+	flags.StringVar(&resolution.TradeNo, "trade-no", "", "the provider's transaction ID")
+	flags.StringVar(&resolution.Code, "code", "operator", "the provider's code, with --refused")
+	flags.IntVar(&resolution.Response.Status, "status", 0, "status of the response, 100 to 599")
+	flags.StringVar(&bodyFile, "body-file", "", "file with the body of the response")
+	flags.StringVar(&contentType, "content-type", "application/json", "type of that body")
+	cmd.MarkFlagsOneRequired("moved", "refused", "status")
+	cmd.MarkFlagsMutuallyExclusive("moved", "refused", "status")
+	return cmd
+}
+
+// run asks for confirmation, resolves or releases the key, and prints the result.
+func (b *manualAction) run(
+	cmd *cobra.Command, args []string, verb, consequence string, end func(*operator.Desk) (operator.Ended, error),
+) error {
+	b.operation.Scope, b.operation.Key = args[0], args[1]
+	return b.withDesk(cmd.Context(), func(desk *operator.Desk) error {
+		story, err := desk.Key(cmd.Context(), args[0], args[1])
+		if err != nil && !errors.Is(err, operator.ErrNotFound) {
+			return err
+		}
+		if story.Key == nil {
+			return b.printUnchanged(cmd, operator.Ended{Outcome: guard.Gone})
+		}
+		if story.Key.CompletedAt != nil {
+			return b.printUnchanged(cmd, operator.Ended{Outcome: guard.Completed})
+		}
+		if err := b.bindAttempt(cmd, story); err != nil {
+			return err
+		}
+		if err := b.confirm(cmd, fmt.Sprintf("%s key %s of scope %s (%s, claimed %s ago%s): %s.", verb, sanitize(args[1]),
+			sanitize(args[0]), story.Key.State, age(story.Key.Age), ordersOf(story), consequence)); err != nil {
+			return err
+		}
+		ended, err := end(desk)
+		if err != nil {
+			return err
+		}
+		if ended.Outcome != guard.Taken {
+			return b.printUnchanged(cmd, ended)
+		}
+		message := strings.ToLower(verb) + "d"
+		if ended.ID != "" {
+			message += fmt.Sprintf("; %s of order %s is %s", sanitize(ended.ID), sanitize(ended.OrderID), ended.Status)
+		}
+		return printResult(cmd, ended, message)
+	})
+}
+
+// printUnchanged prints why nothing was changed.
+func (b *manualAction) printUnchanged(cmd *cobra.Command, ended operator.Ended) error {
+	why := map[guard.Outcome]string{
+		guard.Held:         "a request holds this key: wait for its lease to expire, or give --force",
+		guard.Completed:    "this key has its response already, which is what every retry gets",
+		guard.StaleAttempt: "another attempt has run since: check the provider again",
+		guard.Gone:         "there is no such key",
+	}[ended.Outcome]
+	return printRefusal(cmd, ended, why)
+}
+
+func ordersOf(story operator.KeyTimeline) string {
+	if len(story.Orders) == 0 {
+		return ""
+	}
+	return ", order " + sanitize(strings.Join(story.Orders, ", "))
+}
+
+// confirmed prompts and accepts only "yes".
+func confirmed(out io.Writer, in io.Reader, question string) bool {
+	_, _ = fmt.Fprint(out, question)
+	line, err := bufio.NewReader(in).ReadString('\n')
+	if err != nil {
+		_, _ = fmt.Fprintln(out)
+	}
+	return strings.TrimSpace(line) == "yes"
+}
+
+// age formats a duration with at most two units, such as 3d4h.
+func age(d time.Duration) string {
+	switch {
+	case d >= 48*time.Hour:
+		return fmt.Sprintf("%dd%dh", d/(24*time.Hour), d%(24*time.Hour)/time.Hour)
+	case d >= time.Hour:
+		return fmt.Sprintf("%dh%dm", d/time.Hour, d%time.Hour/time.Minute)
+	default:
+		return d.Round(time.Second).String()
+	}
+}

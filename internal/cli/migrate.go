@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/migrations"
+)
+
+func newMigrate() *cobra.Command {
+	var s settings
+	var purge, distribute bool
+	cmd := &cobra.Command{
+		Use:   "migrate",
+		Short: "Install payonce in the database, or upgrade it to this version",
+		Long: `Creates or alters tables, installs the SQL functions, and grants the server its
+privileges, which a restored dump may lack. If it fails or is stopped, nothing has
+changed, and you can run it again. See docs/upgrading.md for running
+servers. Connect as the role that is to own the schemas guard and payments, and
+directly, not through a pooler such as PgBouncer.
+
+--distribute then spreads the database over the workers of a Citus cluster, by
+merchant. Stop all servers before the first time. If it fails or is interrupted,
+the upgrade stays in place: fix the cause and run it again (docs/scaling.md).`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
+				before, want, err := migrations.Versions(cmd.Context(), conn)
+				if err != nil {
+					return err
+				}
+				if err := migrations.Apply(cmd.Context(), conn); err != nil {
+					return err
+				}
+				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "schema version %d (was %d)\n", want, before); err != nil {
+					return err
+				}
+				if distribute {
+					if err := s.distribute(cmd, conn); err != nil {
+						return err
+					}
+				}
+				if !purge {
+					return nil
+				}
+				return schedulePurge(cmd.Context(), conn)
+			})
+		},
+	}
+	s.databaseFlags(cmd.Flags())
+	s.merchantsFlag(cmd.Flags())
+	cmd.Flags().BoolVar(&distribute, "distribute", false, "distribute the database by merchant over its Citus workers; needs --merchants")
+	cmd.Flags().BoolVar(&purge, "schedule-purge", false,
+		"let pg_cron purge expired keys from now on; an error where the database does not have it")
+	return cmd
+}
+
+func (s *settings) distribute(cmd *cobra.Command, conn *pgx.Conn) (err error) {
+	var listed []string
+	if s.merchantsFile != "" {
+		if listed, err = merchants.ListNames(s.merchantsFile); err != nil {
+			return err
+		}
+	}
+	if err := migrations.Distribute(cmd.Context(), conn, listed); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(cmd.OutOrStdout(), "distributed by merchant")
+	return err
+}
+
+func schedulePurge(ctx context.Context, conn *pgx.Conn) error {
+	_, err := conn.Exec(ctx, "SELECT guard.schedule_purge()")
+	var refused *pgconn.PgError
+	if errors.As(err, &refused) && refused.Hint != "" {
+		return fmt.Errorf("schedule the purge: %w\n%s", err, refused.Hint)
+	}
+	if err != nil {
+		return fmt.Errorf("schedule the purge: %w", err)
+	}
+	return nil
+}
+
+func withConnection(ctx context.Context, url string, do func(*pgx.Conn) error) error {
+	conn, err := postgres.Connect(ctx, url)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	return do(conn)
+}

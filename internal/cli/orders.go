@@ -1,0 +1,64 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/operator"
+)
+
+func newOrders() *cobra.Command {
+	cmd := &cobra.Command{Use: "orders", Short: "Find, list, inspect and erase orders, and end stuck charges"}
+	cmd.AddCommand(newOrdersFind(), newOrdersList(), newOrdersShow(), newOrdersEndCharge(), newOrdersRecordRepayment(), newOrdersReverseRepayment(), newOrdersErase())
+	return cmd
+}
+
+func newOrdersShow() *cobra.Command {
+	var s settings
+	var zone, merchant string
+	cmd := &cobra.Command{
+		Use:   "show ORDER",
+		Short: "Show an order's status, open cases and timeline",
+		Long: `Shows an order's status, open cases and timeline. JSON and CSV have every
+recorded event: claims, provider calls and responses, and webhooks.
+Connect as the owner of the schemas.
+
+Exit code: 0 shown, 1 failed, 2 there is no such order, or --merchant is needed.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			clock, err := zoneOf(zone)
+			if err != nil {
+				return err
+			}
+			return s.withDesk(cmd.Context(), func(desk *operator.Desk) error {
+				order, err := findOrder(cmd.Context(), desk, merchant, args[0])
+				if err != nil {
+					return err
+				}
+				return printDocument(cmd, order, order.Story, func(out io.Writer) error { return printOrder(out, i18n.Locale{Zone: clock}, order) })
+			})
+		},
+	}
+	s.databaseFlags(cmd.Flags())
+	cmd.Flags().StringVar(&merchant, "merchant", "", "the order's merchant; needed only if several use this order ID")
+	zoneFlag(cmd, &zone)
+	addFormatFlags(cmd, formatJSON)
+	return cmd
+}
+
+// findOrder returns the order that a command names.
+func findOrder(ctx context.Context, desk *operator.Desk, merchant, id string) (operator.Order, error) {
+	order, err := desk.Order(ctx, merchant, id)
+	if _, ambiguous := errors.AsType[*operator.AmbiguousError](err); ambiguous {
+		return order, exitError{exitRefused, fmt.Errorf("%w: choose one with --merchant", err)}
+	}
+	if errors.Is(err, operator.ErrNotFound) {
+		return order, exitError{exitRefused, fmt.Errorf("there is no order %s", sanitize(id))}
+	}
+	return order, err
+}

@@ -1,0 +1,98 @@
+package cli
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/payments"
+)
+
+var endChargeRefusals = map[guard.Outcome]string{
+	"not_stuck": "has no charge_stuck case, so its buyer may still pay it: cancel the order instead, or add --force",
+	"submitted": "awaits the money of a voucher, bank transfer or bank debit: wait, cancel the order, or add --force",
+	"held":      "is being sent or queried right now: try again in a minute",
+	"final":     "already has a final status",
+	"gone":      "does not belong to this order",
+}
+
+func newOrdersEndCharge() *cobra.Command {
+	var b manualAction
+	var merchant string
+	cmd := &cobra.Command{
+		Use:   "end-charge ORDER [CHARGE] --reason WHY",
+		Short: "End a charge that its provider no longer reports",
+		Long: `Records a charge as closed unpaid, without calling its provider. That resolves
+its charge_stuck case, and frees its order and its stock. First make sure in the
+provider's dashboard that it is unpaid. A payment that is reported later still
+counts. CHARGE is needed only if several charges of the order are open.
+Connect as the owner of the schemas.
+
+Exit code: 0 ended, 1 failed, 2 nothing was changed: not confirmed, no such
+order or open charge, --merchant is needed, or the charge is not stuck or
+awaits its money.`,
+		Args: cobra.RangeArgs(1, 2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error {
+				order, err := findOrder(cmd.Context(), desk, merchant, args[0])
+				if err != nil {
+					return err
+				}
+				id, err := chooseCharge(order, args[1:])
+				if err != nil {
+					return err
+				}
+				name := fmt.Sprintf("charge %s of order %s", sanitize(id), sanitize(order.ID))
+				if err := b.confirm(cmd, "Record "+name+" as closed unpaid: this cannot be undone."); err != nil {
+					return err
+				}
+				outcome, err := desk.EndCharge(cmd.Context(), order, id, b.operation)
+				if err != nil {
+					return err
+				}
+				result := struct {
+					Merchant string        `json:"merchant"`
+					OrderID  string        `json:"order_id"`
+					ChargeID string        `json:"charge_id"`
+					Outcome  guard.Outcome `json:"outcome"`
+				}{order.Merchant, order.ID, id, outcome}
+				if outcome != operator.ChargeEnded {
+					return printRefusal(cmd, result, name+" "+endChargeRefusals[outcome])
+				}
+				return printResult(cmd, result, "ended "+name)
+			})
+		},
+	}
+	b.flags(cmd)
+	cmd.Flags().BoolVar(&b.operation.Force, "force", false, "end the charge even if it has no charge_stuck case")
+	cmd.Flags().StringVar(&merchant, "merchant", "", "the order's merchant; needed only if several use this order ID")
+	return cmd
+}
+
+// chooseCharge returns the ID of the charge to end. If the command line names none, it picks the order's only open
+// charge, or the latest charge if none is open. With several open charges, it returns an error.
+func chooseCharge(order operator.Order, named []string) (string, error) {
+	if len(named) > 0 {
+		return named[0], nil
+	}
+	if len(order.Charges) == 0 {
+		return "", exitError{exitRefused, fmt.Errorf("order %s has no charge", sanitize(order.ID))}
+	}
+	var open []string
+	for _, charge := range order.Charges {
+		if !slices.Contains([]payments.Status{payments.Succeeded, payments.Failed}, payments.Status(charge.Status)) {
+			open = append(open, charge.ChargeID)
+		}
+	}
+	switch len(open) {
+	case 0:
+		return order.Charges[len(order.Charges)-1].ChargeID, nil
+	case 1:
+		return open[0], nil
+	}
+	return "", exitError{exitRefused, fmt.Errorf("order %s has several open charges, so name one: %s", sanitize(order.ID), strings.Join(open, ", "))}
+}

@@ -1,0 +1,280 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/operator/timeline"
+)
+
+// stateColours has the colour for each state of a key, charge, refund or order.
+var stateColours = map[string]colour{
+	"in_doubt": red, "failed": red,
+	"held": yellow, "processing": yellow, "pending": yellow,
+	"completed": green, "succeeded": green, "paid": green,
+}
+
+func (p painter) state(text string) string {
+	c, ok := stateColours[text]
+	if !ok {
+		c = plain
+	}
+	return p.paint(c, text)
+}
+
+// sanitize quotes untrusted text that is not safe to print on a terminal.
+func sanitize(text string) string {
+	for _, r := range text {
+		if !unicode.IsPrint(r) {
+			return strconv.Quote(text)
+		}
+	}
+	return text
+}
+
+// table prints aligned columns under a header, and colours the STATE column.
+func table(out io.Writer, p painter, head string, rows [][]string) error {
+	names := strings.Split(head, "\t")
+	if columns := measureTerminal(out); columns > 0 {
+		_, err := io.WriteString(out, fitTable(p, names, rows, columns))
+		return err
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	line := func(paint func(column int, cell string) string, cells []string) {
+		painted := make([]string, len(cells))
+		for i, cell := range cells {
+			painted[i] = paint(i, cell)
+		}
+		_, _ = fmt.Fprintln(w, strings.Join(painted, "\t"))
+	}
+	line(func(_ int, cell string) string { return p.paint(plain, cell) }, names)
+	for _, row := range rows {
+		line(func(column int, cell string) string {
+			if names[column] == "STATE" {
+				return p.state(sanitize(cell))
+			}
+			return p.paint(plain, sanitize(cell))
+		}, row)
+	}
+	return w.Flush()
+}
+
+// list describes how items of one kind are printed.
+type list[T any] struct {
+	what  string // plural, such as keys
+	order string // which come first, such as newest
+	head  string // titles of the columns, between tabs
+	row   func(T) []string
+}
+
+// print prints the items in the chosen format.
+func (l list[T]) print(cmd *cobra.Command, items []T, limit int) error {
+	return printRecords(cmd, items, func(out io.Writer) error { return l.printTable(out, items, limit) })
+}
+
+func (l list[T]) printTable(out io.Writer, items []T, limit int) error {
+	if len(items) == 0 {
+		_, err := fmt.Fprintf(out, "no such %s\n", l.what)
+		return err
+	}
+	rows := make([][]string, 0, len(items))
+	for _, item := range items {
+		rows = append(rows, l.row(item))
+	}
+	if err := table(out, painterFor(out), l.head, rows); err != nil {
+		return err
+	}
+	if len(items) == limit {
+		_, err := fmt.Fprintf(out, "\nthe %s %d; there may be more: narrow it down or raise --limit\n", l.order, limit)
+		return err
+	}
+	return nil
+}
+
+func printKeys(cmd *cobra.Command, keys []operator.Key, limit int) error {
+	return list[operator.Key]{"keys", "newest", "SCOPE\tKEY\tSTATE\tAGE\tRESPONSE\tREQUEST\tEXPIRES", func(key operator.Key) []string {
+		return []string{key.Scope, key.Key, key.State, age(key.Age), statusOf(key), key.RequestPath, at(key.ExpiresAt)}
+	}}.print(cmd, keys, limit)
+}
+
+// printCases prints a table of cases. It shows what to do about an open case, and who resolved a closed one.
+func printCases(cmd *cobra.Command, cases []operator.Case, limit int) error {
+	return list[operator.Case]{"cases", "first", "CASE\tORDER\tOPENED\tRESPOND BY\tWHAT HAPPENED\tWHAT TO DO\tMERCHANT", func(c operator.Case) []string {
+		advice := adviceOn(c)
+		todo := advice.ToDo
+		if c.Kind == "unexpected_fee" { // only Happened states the actual fee and the agreed fee
+			advice.Title = advice.Happened
+		}
+		if c.ResolvedAt != nil {
+			todo = "Nothing: resolved " + at(*c.ResolvedAt)
+		}
+		if c.ResolvedBy != nil {
+			todo += fmt.Sprintf(" by %s: %s", *c.ResolvedBy, derefOrDash(c.Reason))
+		}
+		if !c.Known && c.OrderID == c.Provider {
+			c.OrderID = "-" // a statement's case without an order is filed under its provider
+		}
+		return []string{strconv.FormatInt(c.ID, 10), c.OrderID, at(c.OpenedAt), atOrDash(c.RespondBy), advice.Title, todo, orDash(c.Merchant)}
+	}}.print(cmd, cases, limit)
+}
+
+func adviceOn(c operator.Case) casetext.Advice {
+	return c.Describe(i18n.Locale{})
+}
+
+func statusOf(key operator.Key) string {
+	if key.ResponseStatus == nil {
+		return "-"
+	}
+	return strconv.Itoa(*key.ResponseStatus)
+}
+
+func printKeyTimeline(out io.Writer, story operator.KeyTimeline) error {
+	p := painterFor(out)
+	text := "the key is gone: released or purged\n"
+	if key := story.Key; key != nil {
+		text = fmt.Sprintf("key %s of scope %s is %s\n%s, fence %d, claimed %s ago, lease until %s, expires %s\n",
+			sanitize(key.Key), sanitize(key.Scope), p.state(key.State), sanitize(key.RequestPath), key.Fence, age(key.Age),
+			at(key.LeaseUntil), at(key.ExpiresAt))
+	}
+	text += describeTrace(story)
+	if len(story.Orders) > 0 {
+		text += "order " + sanitize(strings.Join(story.Orders, ", ")) + "\n"
+	}
+	if _, err := io.WriteString(out, text); err != nil {
+		return err
+	}
+	return printTimeline(out, p, story.Story)
+}
+
+// printOrder prints an order's summary, open cases and timeline, in the locale's time zone.
+func printOrder(out io.Writer, v i18n.Locale, order operator.Order) error {
+	p := painterFor(out)
+	text := fmt.Sprintf("order %s of merchant %s: %s, %s\n%s\n", sanitize(order.ID), sanitize(order.Merchant),
+		amount(order.Amount, order.Currency), p.state(order.Status), sanitize(timeline.Summarize(v, order).Text))
+	for _, item := range order.Items {
+		text += fmt.Sprintf("  %d x %s (stock %s)\n", item.Quantity, sanitize(item.SKU), item.Stock)
+	}
+	for _, c := range order.Cases {
+		if c.ResolvedAt == nil {
+			advice := adviceOn(c)
+			text += fmt.Sprintf("%s %d: %s\n  %s\n", p.paint(red, "open case"), c.ID, sanitize(advice.Happened), sanitize(advice.ToDo))
+		}
+	}
+	if _, err := io.WriteString(out, text); err != nil {
+		return err
+	}
+	if err := printMovements(out, p, append(order.Charges, order.Refunds...)); err != nil {
+		return err
+	}
+	var rows [][]string
+	for _, line := range timeline.Lines(v, order) {
+		rows = append(rows, []string{formatTime(v, line.At), line.Text})
+	}
+	if _, err := fmt.Fprintln(out); err != nil {
+		return err
+	}
+	return table(out, p, "TIME ("+v.Zone.String()+")\tWHAT HAPPENED", rows)
+}
+
+func printMovements(out io.Writer, p painter, movements []operator.Movement) error {
+	if len(movements) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for _, m := range movements {
+		kind := "charge"
+		if m.RefundID != "" {
+			kind = "refund"
+		}
+		due := "-"
+		if m.DueAt != nil {
+			due = at(*m.DueAt)
+		}
+		if m.Submitted {
+			m.Status += ", awaiting money"
+		}
+		if m.Origin == operator.OriginManual {
+			m.Provider = "none (manual)"
+		}
+		rows = append(rows, []string{
+			kind, m.ID(), m.Status, amount(m.Amount, m.Currency), orDash(m.Provider), derefOrDash(m.TradeNo),
+			derefOrDash(m.FailureCode), due, m.IdempotencyKey,
+		})
+	}
+	if _, err := fmt.Fprintln(out); err != nil {
+		return err
+	}
+	return table(out, p, "KIND\tID\tSTATE\tAMOUNT\tPROVIDER\tTRADE NO\tCODE\tNEXT QUERY\tKEY", rows)
+}
+
+func printTimeline(out io.Writer, p painter, story []operator.Event) error {
+	if len(story) == 0 {
+		return nil
+	}
+	var rows [][]string
+	for _, event := range story {
+		rows = append(rows, []string{
+			event.At.UTC().Format("2006-01-02 15:04:05.000"), event.Source, event.Event, orDash(event.Subject), facts(event.Detail),
+		})
+	}
+	if _, err := fmt.Fprintln(out); err != nil {
+		return err
+	}
+	return table(out, p, "TIME (UTC)\tFROM\tWHAT\tOF\tFACTS", rows)
+}
+
+// facts formats an event's details as name=value pairs, sorted by name.
+func facts(detail map[string]any) string {
+	var parts []string
+	for _, fact := range operator.Facts(detail) {
+		parts = append(parts, sanitize(fact.Name+"="+fact.Value))
+	}
+	return strings.Join(parts, " ")
+}
+
+func amount(minor int64, currency string) string {
+	return money.Money{Amount: minor, Currency: currency}.String()
+}
+
+func at(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+func atOrDash(t *time.Time) string {
+	if t == nil {
+		return "-"
+	}
+	return at(*t)
+}
+
+func orDash(text string) string {
+	if text == "" {
+		return "-"
+	}
+	return text
+}
+
+func derefOrDash(text *string) string {
+	if text == nil {
+		return "-"
+	}
+	return orDash(*text)
+}
+
+// formatCount writes "1 line" or "2 lines".
+func formatCount(count int, noun string) string {
+	if count != 1 {
+		noun += "s"
+	}
+	return strconv.Itoa(count) + " " + noun
+}
