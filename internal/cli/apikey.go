@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/apikeys"
+	"github.com/payonce/payonce/internal/cli/terminal"
 )
 
 func newAPIKey() *cobra.Command {
@@ -102,7 +103,7 @@ Exit code: 0 revoked, now or before, 1 failed, 2 there is no such key.`,
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
 				key, earlier, err := apikeys.Revoke(cmd.Context(), conn, args[0])
 				if errors.Is(err, apikeys.ErrUnknown) {
-					return exitError{exitRefused, fmt.Errorf("there is no API key with the id %s", sanitize(args[0]))}
+					return exitError{exitRefused, fmt.Errorf("there is no API key with the id %s", terminal.Sanitize(args[0]))}
 				}
 				if err != nil {
 					return err
@@ -111,7 +112,8 @@ Exit code: 0 revoked, now or before, 1 failed, 2 there is no such key.`,
 				if earlier {
 					what = "was revoked before, at " + at(*key.RevokedAt)
 				}
-				return printResult(cmd, key, fmt.Sprintf("API key %s of merchant %s (%s) %s", key.ID, sanitize(key.Merchant), sanitize(orDash(key.Label)), what))
+				return printResult(cmd, key, fmt.Sprintf("API key %s of merchant %s (%s) %s",
+					key.ID, terminal.Sanitize(key.Merchant), terminal.Sanitize(orDash(key.Label)), what))
 			})
 		},
 	}

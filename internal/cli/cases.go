@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/operator"
 )
 
@@ -79,7 +80,7 @@ before, or no such case.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 64)
 			if err != nil || id < 1 {
-				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", sanitize(args[0]))
+				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", terminal.Sanitize(args[0]))
 			}
 			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error { return b.resolveCase(cmd, desk, id) })
 		},
@@ -98,7 +99,7 @@ func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, id i
 	for _, c := range found {
 		if c.ResolvedAt == nil {
 			err = b.confirm(cmd, fmt.Sprintf("Resolve case %d (%s of order %s, open since %s: %s): it will no longer raise alerts.",
-				id, c.Kind, sanitize(c.OrderID), at(c.OpenedAt), facts(c.Detail)))
+				id, c.Kind, terminal.Sanitize(c.OrderID), at(c.OpenedAt), facts(c.Detail)))
 			if err != nil {
 				return err
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/operator"
 )
 
@@ -30,7 +31,7 @@ confirmed, no such open case, or the provider rejects the account.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 64)
 			if err != nil || id < 1 {
-				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", sanitize(args[0]))
+				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", terminal.Sanitize(args[0]))
 			}
 			fields, err := readAccount(account)
 			if err != nil {
@@ -75,7 +76,8 @@ func (b *manualAction) deliver(cmd *cobra.Command, desk *operator.Desk, id int64
 	if err != nil {
 		return err
 	}
-	if err := b.confirm(cmd, fmt.Sprintf("Send refund %s of order %s to the account in the file.", sanitize(refundID), sanitize(order.ID))); err != nil {
+	if err := b.confirm(cmd, fmt.Sprintf("Send refund %s of order %s to the account in the file.",
+		terminal.Sanitize(refundID), terminal.Sanitize(order.ID))); err != nil {
 		return err
 	}
 	service, done, err := b.service(cmd.Context())

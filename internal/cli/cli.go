@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/payonce/payonce/internal/cli/flagvalue"
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/version"
 )
@@ -44,7 +46,7 @@ func execute(ctx context.Context, root *cobra.Command) error {
 			mistyped = requireSubcommand(cmd, rest)
 			return
 		}
-		if columns := measureTerminal(cmd.OutOrStdout()); columns > 0 {
+		if columns := terminal.MeasureWidth(cmd.OutOrStdout()); columns > 0 {
 			_, _ = fmt.Fprint(cmd.OutOrStdout(), fitHelp(cmd, columns))
 			return
 		}
@@ -90,7 +92,7 @@ PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.
 		return fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath())
 	})
 	explainInput(root)
-	acceptTypedValues(root)
+	flagvalue.AcceptTyped(root)
 	return root
 }
 

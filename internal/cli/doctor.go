@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/doctor"
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/migrations"
@@ -97,8 +98,12 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 }
 
 func printReport(out io.Writer, report doctor.Report, isComplete bool) error {
-	colours := map[doctor.Severity]colour{doctor.Problem: red, doctor.Warning: yellow, doctor.Note: plain}
-	p, columns := painterFor(out), measureTerminal(out)
+	colours := map[doctor.Severity]terminal.Colour{
+		doctor.Problem: terminal.Red,
+		doctor.Warning: terminal.Yellow,
+		doctor.Note:    terminal.Plain,
+	}
+	p, columns := terminal.NewPainter(out), terminal.MeasureWidth(out)
 	var text strings.Builder
 	if report.Server == "" {
 		fmt.Fprintf(&text, "no database was checked: %d checks\n", report.Checks)
@@ -107,11 +112,11 @@ func printReport(out io.Writer, report doctor.Report, isComplete bool) error {
 	}
 	for _, finding := range report.Findings {
 		fmt.Fprintf(&text, "\n%s  %s: %s\n  why  %s\n  do   %s\n",
-			p.paint(colours[finding.Severity], strings.ToUpper(string(finding.Severity))), finding.Code, finding.What,
-			wrapText(finding.Why, len("  why  "), columns), wrapText(finding.Do, len("  do   "), columns))
+			p.Paint(colours[finding.Severity], strings.ToUpper(string(finding.Severity))), finding.Code, finding.What,
+			terminal.WrapText(finding.Why, len("  why  "), columns), terminal.WrapText(finding.Do, len("  do   "), columns))
 	}
 	if isComplete && report.Healthy() {
-		fmt.Fprintf(&text, "\n%s\n", p.paint(green, "nothing has to be done"))
+		fmt.Fprintf(&text, "\n%s\n", p.Paint(terminal.Green, "nothing has to be done"))
 	}
 	_, err := io.WriteString(out, text.String())
 	return err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
 )
@@ -44,7 +45,7 @@ Exit code: 0 found, 1 failed, 2 no match.`,
 					found = append(found, operator.Found{Kind: "key", ID: key.Key, Scope: &key.Scope, Status: key.State, At: key.CreatedAt})
 				}
 				if len(found) == 0 {
-					return exitError{exitRefused, fmt.Errorf("nothing matches %s", sanitize(text))}
+					return exitError{exitRefused, fmt.Errorf("nothing matches %s", terminal.Sanitize(text))}
 				}
 				return list[operator.Found]{"numbers", "first", "WHAT\tNUMBER\tORDER\tSTATE\tAMOUNT\tPROVIDER\tMERCHANT\tTIME (UTC)\tSUBJECT", row}.
 					print(cmd, found, limit)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/payonce/payonce/internal/cli/terminal"
 )
 
 // flagGroup is a heading in a server's help, with the names of the flags below it.
@@ -33,7 +35,8 @@ var helpEntry = regexp.MustCompile(`^ +(\S+ +)?`)
 func fitHelp(cmd *cobra.Command, columns int) string {
 	var paragraphs []string
 	for paragraph := range strings.SplitSeq(cmp.Or(cmd.Long, cmd.Short), "\n\n") {
-		isWide := slices.ContainsFunc(strings.Split(paragraph, "\n"), func(l string) bool { return measureText(l) > columns })
+		isWide := slices.ContainsFunc(strings.Split(paragraph, "\n"),
+			func(l string) bool { return terminal.MeasureText(l) > columns })
 		if isWide && !strings.Contains(paragraph, "  ") { // prose, and not a list or an example
 			paragraph = strings.ReplaceAll(paragraph, "\n", " ")
 		}
@@ -44,7 +47,7 @@ func fitHelp(cmd *cobra.Command, columns int) string {
 	lines := strings.Split(strings.Join(paragraphs, "\n\n"), "\n")
 	for i, line := range lines {
 		entry := helpEntry.FindString(line)
-		lines[i] = entry + wrapText(line[len(entry):], len(entry), columns)
+		lines[i] = entry + terminal.WrapText(line[len(entry):], len(entry), columns)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -62,7 +65,7 @@ func fitFlags(flags *pflag.FlagSet, columns int) string {
 		single.AddFlag(flag)
 		name, usage, _ := strings.Cut(strings.TrimSpace(single.FlagUsages()), "   ")
 		group := slices.IndexFunc(flagGroups, func(g flagGroup) bool { return !isServer || g.names.MatchString(flag.Name) })
-		sections[group] += "  " + name + "\n" + indent + wrapText(usage, len(indent), columns) + "\n"
+		sections[group] += "  " + name + "\n" + indent + terminal.WrapText(usage, len(indent), columns) + "\n"
 	})
 	if !isServer {
 		return "Flags:\n" + sections[0]

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/operator"
 )
@@ -58,7 +59,8 @@ Exit code: 0 shown, 1 failed, 2 there is no such key.`,
 			return s.withDesk(cmd.Context(), func(desk *operator.Desk) error {
 				story, err := desk.Key(cmd.Context(), args[0], args[1])
 				if errors.Is(err, operator.ErrNotFound) {
-					return exitError{exitRefused, fmt.Errorf("there is no key %s in scope %s", sanitize(args[1]), sanitize(args[0]))}
+					return exitError{exitRefused, fmt.Errorf("there is no key %s in scope %s",
+						terminal.Sanitize(args[1]), terminal.Sanitize(args[0]))}
 				}
 				if err != nil {
 					return err
@@ -203,8 +205,9 @@ func (b *manualAction) run(
 		if err := b.bindAttempt(cmd, story); err != nil {
 			return err
 		}
-		if err := b.confirm(cmd, fmt.Sprintf("%s key %s of scope %s (%s, claimed %s ago%s): %s.", verb, sanitize(args[1]),
-			sanitize(args[0]), story.Key.State, age(story.Key.Age), ordersOf(story), consequence)); err != nil {
+		if err := b.confirm(cmd, fmt.Sprintf("%s key %s of scope %s (%s, claimed %s ago%s): %s.",
+			verb, terminal.Sanitize(args[1]),
+			terminal.Sanitize(args[0]), story.Key.State, age(story.Key.Age), ordersOf(story), consequence)); err != nil {
 			return err
 		}
 		ended, err := end(desk)
@@ -216,7 +219,8 @@ func (b *manualAction) run(
 		}
 		message := strings.ToLower(verb) + "d"
 		if ended.ID != "" {
-			message += fmt.Sprintf("; %s of order %s is %s", sanitize(ended.ID), sanitize(ended.OrderID), ended.Status)
+			message += fmt.Sprintf("; %s of order %s is %s",
+				terminal.Sanitize(ended.ID), terminal.Sanitize(ended.OrderID), ended.Status)
 		}
 		return printResult(cmd, ended, message)
 	})
@@ -237,7 +241,7 @@ func ordersOf(story operator.KeyTimeline) string {
 	if len(story.Orders) == 0 {
 		return ""
 	}
-	return ", order " + sanitize(strings.Join(story.Orders, ", "))
+	return ", order " + terminal.Sanitize(strings.Join(story.Orders, ", "))
 }
 
 // confirmed prompts and accepts only "yes".

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/operator"
 )
 
@@ -102,7 +103,7 @@ func describeTrace(story operator.KeyTimeline) string {
 	}
 	text := fmt.Sprintf("attempt %s, downstream key %s\n", key.Attempt, key.DownstreamKey)
 	if key.Note != nil {
-		text += "note " + sanitize(string(key.Note)) + "\n"
+		text += "note " + terminal.Sanitize(string(key.Note)) + "\n"
 	}
 	if key.Verdict != "" {
 		text += "reconciled as " + key.Verdict + "\n"

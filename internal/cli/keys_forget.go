@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/guard"
 )
 
@@ -30,9 +31,10 @@ completed key.`,
 			}
 			subject := "every completed key"
 			if b.operation.Scope = args[0]; !wholeScope {
-				b.operation.Key, subject = args[1], "key "+sanitize(args[1])
+				b.operation.Key, subject = args[1], "key "+terminal.Sanitize(args[1])
 			}
-			question := fmt.Sprintf("Forget %s of scope %s: a retry does its work again, and can move money again.", subject, sanitize(args[0]))
+			question := fmt.Sprintf("Forget %s of scope %s: a retry does its work again, and can move money again.",
+				subject, terminal.Sanitize(args[0]))
 			if err := b.confirm(cmd, question+" A key with a note is no longer reconciled."); err != nil {
 				return err
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/operator"
 )
 
@@ -61,7 +62,8 @@ Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, or no note.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			b.operation.Scope, b.operation.Key = args[0], args[1]
-			question := fmt.Sprintf("Key %s of scope %s: %s", sanitize(args[1]), sanitize(args[0]), noteDropped)
+			question := fmt.Sprintf("Key %s of scope %s: %s",
+				terminal.Sanitize(args[1]), terminal.Sanitize(args[0]), noteDropped)
 			if err := b.confirm(cmd, question); err != nil {
 				return err
 			}

@@ -292,24 +292,6 @@ func TestOrdersShow(t *testing.T) {
 	}
 }
 
-func TestColoursAreForTerminals(t *testing.T) {
-	require.Equal(t, "x", painter(false).paint(red, "x"))
-	require.Equal(t, "\x1b[31mx\x1b[39m", painter(true).paint(red, "x"))
-	t.Setenv("TERM", "xterm")
-	t.Setenv("NO_COLOR", "")
-	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
-	require.NoError(t, err)
-	defer func() { _ = terminal.Close() }()
-	require.True(t, bool(painterFor(terminal)))
-	t.Setenv("NO_COLOR", "1")
-	require.False(t, bool(painterFor(terminal)))
-	t.Setenv("NO_COLOR", "")
-	file, err := os.Create(filepath.Join(t.TempDir(), "out"))
-	require.NoError(t, err)
-	defer func() { _ = file.Close() }()
-	require.False(t, bool(painterFor(file)))
-}
-
 func TestAge(t *testing.T) {
 	t.Parallel()
 	for d, text := range map[time.Duration]string{

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
 )
@@ -52,7 +53,7 @@ CSV has all rows unless you give --limit. Connect as the owner of the schemas.`
 			if err != nil {
 				return err
 			}
-			l.isForPerson = measureTerminal(cmd.OutOrStdout()) > 0
+			l.isForPerson = terminal.MeasureWidth(cmd.OutOrStdout()) > 0
 			return l.shown(i18n.Locale{Zone: zone}).print(cmd, rows, l.query.Limit)
 		})
 	}
@@ -78,10 +79,10 @@ CSV has all rows unless you give --limit. Connect as the owner of the schemas.`
 // returns the time zone of --zone.
 func (l *listing[T]) bounds() (*time.Location, error) {
 	if l.query.State != "" && !slices.Contains(l.states, l.query.State) {
-		return nil, fmt.Errorf("--state is %s; it may be %s", sanitize(l.query.State), strings.Join(l.states, ", "))
+		return nil, fmt.Errorf("--state is %s; it may be %s", terminal.Sanitize(l.query.State), strings.Join(l.states, ", "))
 	}
 	if typed := l.query.Amounts.Currency; !l.query.Amounts.SetCurrency(typed) {
-		return nil, fmt.Errorf("--currency is %s; write it as USD", sanitize(typed))
+		return nil, fmt.Errorf("--currency is %s; write it as USD", terminal.Sanitize(typed))
 	}
 	if l.query.Limit < 1 {
 		return nil, errors.New("--limit must be 1 or more")
@@ -204,7 +205,7 @@ func zoneFlag(cmd *cobra.Command, zone *string) {
 func zoneOf(name string) (*time.Location, error) {
 	zone, err := time.LoadLocation(name)
 	if err != nil {
-		return nil, fmt.Errorf("--zone is %s; write it as Asia/Shanghai: %w", sanitize(name), err)
+		return nil, fmt.Errorf("--zone is %s; write it as Asia/Shanghai: %w", terminal.Sanitize(name), err)
 	}
 	return zone, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
 )
@@ -58,7 +59,7 @@ func findOrder(ctx context.Context, desk *operator.Desk, merchant, id string) (o
 		return order, exitError{exitRefused, fmt.Errorf("%w: choose one with --merchant", err)}
 	}
 	if errors.Is(err, operator.ErrNotFound) {
-		return order, exitError{exitRefused, fmt.Errorf("there is no order %s", sanitize(id))}
+		return order, exitError{exitRefused, fmt.Errorf("there is no order %s", terminal.Sanitize(id))}
 	}
 	return order, err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
@@ -46,7 +47,7 @@ awaits its money.`,
 				if err != nil {
 					return err
 				}
-				name := fmt.Sprintf("charge %s of order %s", sanitize(id), sanitize(order.ID))
+				name := fmt.Sprintf("charge %s of order %s", terminal.Sanitize(id), terminal.Sanitize(order.ID))
 				if err := b.confirm(cmd, "Record "+name+" as closed unpaid: this cannot be undone."); err != nil {
 					return err
 				}
@@ -80,7 +81,7 @@ func chooseCharge(order operator.Order, named []string) (string, error) {
 		return named[0], nil
 	}
 	if len(order.Charges) == 0 {
-		return "", exitError{exitRefused, fmt.Errorf("order %s has no charge", sanitize(order.ID))}
+		return "", exitError{exitRefused, fmt.Errorf("order %s has no charge", terminal.Sanitize(order.ID))}
 	}
 	var open []string
 	for _, charge := range order.Charges {
@@ -94,5 +95,6 @@ func chooseCharge(order operator.Order, named []string) (string, error) {
 	case 1:
 		return open[0], nil
 	}
-	return "", exitError{exitRefused, fmt.Errorf("order %s has several open charges, so name one: %s", sanitize(order.ID), strings.Join(open, ", "))}
+	return "", exitError{exitRefused, fmt.Errorf("order %s has several open charges, so name one: %s",
+		terminal.Sanitize(order.ID), strings.Join(open, ", "))}
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
@@ -30,8 +31,9 @@ order, --merchant is needed, or a charge has no final status yet.`,
 				if err != nil {
 					return err
 				}
-				name := "order " + sanitize(order.ID)
-				if err := b.confirm(cmd, fmt.Sprintf("Erase the personal data of %s of %s: this cannot be undone.", name, sanitize(order.Merchant))); err != nil {
+				name := "order " + terminal.Sanitize(order.ID)
+				if err := b.confirm(cmd, fmt.Sprintf("Erase the personal data of %s of %s: this cannot be undone.",
+					name, terminal.Sanitize(order.Merchant))); err != nil {
 					return err
 				}
 				outcome, err := desk.Erase(cmd.Context(), order, b.operation.Actor, b.operation.Reason)

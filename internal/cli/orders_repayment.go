@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
@@ -66,7 +67,8 @@ func printRepayment(cmd *cobra.Command, order operator.Order, result operator.Re
 	if result.Outcome == "exists" {
 		verb = "already " + verb
 	}
-	return printResult(cmd, printed, fmt.Sprintf("%s: refund %s of order %s", verb, sanitize(result.RefundID), sanitize(order.ID)))
+	return printResult(cmd, printed, fmt.Sprintf("%s: refund %s of order %s",
+		verb, terminal.Sanitize(result.RefundID), terminal.Sanitize(order.ID)))
 }
 
 func newOrdersRecordRepayment() *cobra.Command {
@@ -107,7 +109,8 @@ reference is refused.`,
 				} else if !result.IsRecorded() {
 					return printRepayment(cmd, order, result, "recorded")
 				}
-				question := fmt.Sprintf("Record that %s of order %s went back to the buyer.", i18n.Locale{}.Money(amount.Amount, amount.Currency), sanitize(order.ID))
+				question := fmt.Sprintf("Record that %s of order %s went back to the buyer.",
+					i18n.Locale{}.Money(amount.Amount, amount.Currency), terminal.Sanitize(order.ID))
 				if err := c.confirm(cmd, question); err != nil {
 					return err
 				}
@@ -138,7 +141,8 @@ or no such order or repayment.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.withOrder(cmd.Context(), args[0], func(desk *operator.Desk, order operator.Order, repayment operator.Repayment) error {
-				question := fmt.Sprintf("Reverse repayment %s of order %s.", sanitize(repayment.Reference), sanitize(order.ID))
+				question := fmt.Sprintf("Reverse repayment %s of order %s.",
+					terminal.Sanitize(repayment.Reference), terminal.Sanitize(order.ID))
 				if err := c.confirm(cmd, question); err != nil {
 					return err
 				}

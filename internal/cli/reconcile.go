@@ -14,6 +14,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/cli/flagvalue"
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/payments"
@@ -53,7 +55,8 @@ they are its simulated ones.`,
 	}
 	s.databaseFlags(cmd.Flags())
 	s.merchantsFlag(cmd.Flags())
-	cmd.Flags().Var(secondPayment{&s.config.AutoRefund}, "second-payment", "the same as for payonce serve; without it, the policy of the servers")
+	cmd.Flags().Var(flagvalue.SecondPayment{Refund: &s.config.AutoRefund}, "second-payment",
+		"the same as for payonce serve; without it, the policy of the servers")
 	cmd.Flags().Lookup("second-payment").DefValue = ""
 	addFormatFlags(cmd, formatJSON)
 	return cmd
@@ -138,6 +141,7 @@ func printInquiries(cmd *cobra.Command, found []payments.Inquiry) error {
 		return printRecords(cmd, lines, printLine("nothing is due"))
 	}
 	return printRecords(cmd, lines, func(out io.Writer) error {
-		return table(out, painterFor(out), "ORDER\tCHARGE OR REFUND\tPROVIDER\tSTATUS\tKEY\tMERCHANT", rows)
+		return terminal.PrintTable(out, terminal.NewPainter(out), "ORDER\tCHARGE OR REFUND\tPROVIDER\tSTATUS\tKEY\tMERCHANT",
+			rows)
 	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/config/units"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/orderlist"
@@ -238,7 +239,7 @@ func (c *recoverCall) awaitLookups(cmd *cobra.Command, desk *operator.Desk) erro
 				return err
 			}
 			if len(orders) > 0 {
-				cmd.PrintErrln("The first waiting orders: " + sanitize(strings.Join(orders, ", ")))
+				cmd.PrintErrln("The first waiting orders: " + terminal.Sanitize(strings.Join(orders, ", ")))
 			}
 			return exitError{exitFound, errors.New("orders or lists are still waiting. That is normal in the first minute of a window. " +
 				"After that, check that a server runs, and see the errors that payonce recover lists")}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/payments/recovery"
@@ -94,7 +95,7 @@ func printRecovery(out io.Writer, report operator.RecoveryReport) error {
 	if window.IsOpen() {
 		var lists []string
 		for _, name := range window.Listed {
-			lists = append(lists, sanitize(strings.TrimSuffix(name, "/")))
+			lists = append(lists, terminal.Sanitize(strings.TrimSuffix(name, "/")))
 		}
 		lines = []string{
 			"A recovery window has been open since " + at(window.DetectedAt) + ".", "Earliest end: " + atOrDash(window.EndsAfter),

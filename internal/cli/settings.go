@@ -7,14 +7,13 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/payonce/payonce/internal/cli/flagvalue"
 	"github.com/payonce/payonce/internal/config/secret"
-	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/server"
 )
@@ -49,26 +48,12 @@ func (s *settings) listenerFlags(flags *pflag.FlagSet) {
 	s.config = server.DefaultConfig()
 	c := &s.config
 	flags.IntVar(&c.MaxConnections, "max-connections", c.MaxConnections, "maximum number of open connections; 0: no limit")
-	flags.Var((*batchSize)(&c.BatchSize), "batch-size", "how many concurrent database calls may share a transaction; 1 turns batching off")
+	flags.Var((*flagvalue.BatchSize)(&c.BatchSize), "batch-size",
+		"how many concurrent database calls may share a transaction; 1 turns batching off")
 	flags.BoolVar(&s.autoMigrate, "auto-migrate", false, "apply pending migrations at start")
 	flags.DurationVar(&c.PurgeEvery, "purge-every", c.PurgeEvery, "how often expired keys are purged where pg_cron does not; 0: never")
 	flags.DurationVar(&c.StopWithin, "stop-within", c.StopWithin, "timeout for running requests after SIGTERM; then they are left in doubt")
 	flags.DurationVar(&c.DrainDelay, "drain-delay", c.DrainDelay, "how long to fail /readyz but keep serving after SIGTERM, for load balancers to notice")
-}
-
-// batchSize is the value of --batch-size.
-type batchSize int
-
-func (b *batchSize) String() string { return strconv.Itoa(int(*b)) }
-func (b *batchSize) Type() string   { return "int" }
-
-func (b *batchSize) Set(text string) error {
-	size, err := strconv.Atoi(text)
-	if err != nil || size < 1 || size > postgres.MaxBatchSize {
-		return fmt.Errorf("must be a number from 1 (no batching) to %d", postgres.MaxBatchSize)
-	}
-	*b = batchSize(size)
-	return nil
 }
 
 // tlsFlags are for servers that may terminate TLS themselves.
@@ -109,7 +94,7 @@ func (s *settings) serverFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&c.Fees, "fees", "", feesUsage)
 	flags.StringVar(&c.NumberPrefix, "number-prefix", "",
 		"up to 10 letters and digits that begin every merchant reference at the providers, such as t for a test system that shares the merchant account")
-	flags.Var(secondPayment{&c.AutoRefund}, "second-payment",
+	flags.Var(flagvalue.SecondPayment{Refund: &c.AutoRefund}, "second-payment",
 		"when a buyer pays an order that is already paid or closed: case (manual review) or refund (automatic refund)")
 	flags.StringVar(&s.outboxURL, "outbox-url", "", "URL of your shop that receives webhooks about paid orders, refunds and cases; empty: they wait in the database")
 	flags.StringVar(&s.outboxSecret, "outbox-secret", "", "whsec_… secret that signs these webhooks; give the new and the old one, separated by a space, while you replace it")

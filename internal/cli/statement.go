@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/statements"
 )
@@ -94,7 +95,8 @@ func printStatement(cmd *cobra.Command, statement statements.Statement, lines []
 		proof = "Verified against " + formatCount(statement.Checked, "total") + " in the file."
 	}
 	return printRecords(cmd, sums, func(out io.Writer) error {
-		if err := table(out, painterFor(out), "DAY\tCURRENCY\tKIND\tENTRIES\tAMOUNT\tFEES\tNET", rows); err != nil {
+		if err := terminal.PrintTable(out, terminal.NewPainter(out), "DAY\tCURRENCY\tKIND\tENTRIES\tAMOUNT\tFEES\tNET",
+			rows); err != nil {
 			return err
 		}
 		_, err := fmt.Fprintf(out, "\n%s %s, %s. %s\n", statement.Format.Provider, statement.Format.Name, formatCount(statement.Entries, "line"), proof)

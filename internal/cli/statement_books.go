@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -50,7 +51,7 @@ func (s *settings) withAccounts(ctx context.Context, merchant string, needProvid
 		set = merchants.Set{"": {}} // a file can be imported without the provider's keys
 	}
 	if listed, found := set[merchant]; !found {
-		return fmt.Errorf("--merchant: %s is not in the file that --merchants names", sanitize(merchant))
+		return fmt.Errorf("--merchant: %s is not in the file that --merchants names", terminal.Sanitize(merchant))
 	} else if merchant != "" {
 		set = merchants.Set{merchant: listed}
 	}
@@ -112,6 +113,6 @@ func printDownloads(cmd *cobra.Command, done []reconciliation.Fetched) (failed e
 		return printRecords(cmd, downloads, printLine("All published statements are already imported."))
 	}
 	return errors.Join(failed, printRecords(cmd, downloads, func(out io.Writer) error {
-		return table(out, painterFor(out), "PROVIDER\tREPORT\tDAY\tSTATEMENT", rows)
+		return terminal.PrintTable(out, terminal.NewPainter(out), "PROVIDER\tREPORT\tDAY\tSTATEMENT", rows)
 	}))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
 )
@@ -49,7 +50,8 @@ func printImports(out io.Writer, imports []reconciliation.ImportInfo) error {
 			i.ImportedBy, at(i.ImportedAt), fmt.Sprintf("%.12s", i.SHA256), cmp.Or(i.FileName, i.Source),
 		})
 	}
-	return table(out, painterFor(out), "IMPORT\tPROVIDER\tREPORT\tDAYS\tLINES\tSTATUS\tBY\tAT\tSHA-256\tFILE", rows)
+	return terminal.PrintTable(out, terminal.NewPainter(out),
+		"IMPORT\tPROVIDER\tREPORT\tDAYS\tLINES\tSTATUS\tBY\tAT\tSHA-256\tFILE", rows)
 }
 
 func newStatementUndo() *cobra.Command {
@@ -68,7 +70,7 @@ Connect as the owner of the schemas.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		id, err := strconv.ParseInt(args[0], 10, 64)
 		if err != nil {
-			return fmt.Errorf("%s is not an import ID: `payonce statement imports` lists them", sanitize(args[0]))
+			return fmt.Errorf("%s is not an import ID: `payonce statement imports` lists them", terminal.Sanitize(args[0]))
 		}
 		// Prompt only on a terminal, because existing scripts run this command
 		// without --yes.

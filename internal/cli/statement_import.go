@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
 )
@@ -58,12 +59,12 @@ before gets the amounts of the newer file.`,
 
 func explainFileError(name string, err error) error {
 	if errors.Is(err, statements.ErrNoTotals) {
-		return fmt.Errorf("%s: %w, or confirm it with --without-totals", sanitize(name), err)
+		return fmt.Errorf("%s: %w, or confirm it with --without-totals", terminal.Sanitize(name), err)
 	}
 	if errors.Is(err, reconciliation.ErrStrayFunds) {
-		return fmt.Errorf("%s: %w, or confirm it with --same-account", sanitize(name), err)
+		return fmt.Errorf("%s: %w, or confirm it with --same-account", terminal.Sanitize(name), err)
 	}
-	return fmt.Errorf("%s: %w", sanitize(name), err)
+	return fmt.Errorf("%s: %w", terminal.Sanitize(name), err)
 }
 
 // importedFile is the result of importing one file.
@@ -119,9 +120,9 @@ func importStatement(cmd *cobra.Command, books *reconciliation.Books, name strin
 	}
 	if imported.Shift != 0 {
 		cmd.PrintErrf("Warning: %s was cut in another time zone than %s, so %s stays incomplete. Export it in %[2]s, or with one more day at each end.\n",
-			sanitize(name), imported.Format.Zone, imported.PartialDay.Format(time.DateOnly))
+			terminal.Sanitize(name), imported.Format.Zone, imported.PartialDay.Format(time.DateOnly))
 	}
-	return result, fmt.Sprintf("%s: %s %s, %s", sanitize(name), result.Provider, result.Report, message), nil
+	return result, fmt.Sprintf("%s: %s %s, %s", terminal.Sanitize(name), result.Provider, result.Report, message), nil
 }
 
 // showProgress returns two functions: progress shows a percentage on the terminal's last line, and end clears that

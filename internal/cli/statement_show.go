@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/reconciliation"
@@ -67,7 +68,7 @@ Connect as the owner of the schemas.`,
 func parseDay(text string) (time.Time, error) {
 	day, err := time.Parse(time.DateOnly, text)
 	if err != nil {
-		return day, fmt.Errorf("%s is not a date: write it as 2026-12-19", sanitize(text))
+		return day, fmt.Errorf("%s is not a date: write it as 2026-12-19", terminal.Sanitize(text))
 	}
 	return day, nil
 }
@@ -88,7 +89,7 @@ func listFigures(figures []reconciliation.Figure) (rows [][]string) {
 }
 
 func printAccount(out io.Writer, a *reconciliation.AccountReport) (err error) {
-	name := sanitize(accountLabel(a.Provider, a.Account))
+	name := terminal.Sanitize(accountLabel(a.Provider, a.Account))
 	for _, d := range a.Totals {
 		err = cmp.Or(err, printSection(out, name+" (days in "+d.Zone()+")\tLINES\t"+d.Currency, listFigures(d.Figures())))
 	}
@@ -125,7 +126,7 @@ func printStatementReport(report reconciliation.Report, out io.Writer) (err erro
 	for _, a := range report.Accounts {
 		err = cmp.Or(err, printAccount(out, a))
 		for _, note := range slices.Concat(a.Findings(i18n.English), a.TransitNotes(i18n.English), a.Caveats(i18n.English), a.History(i18n.Locale{})) {
-			verdict += "\n  " + sanitize(accountLabel(a.Provider, a.Account)+": "+note)
+			verdict += "\n  " + terminal.Sanitize(accountLabel(a.Provider, a.Account)+": "+note)
 		}
 	}
 	if err = cmp.Or(err, printDifferences(out, report)); err == nil {
@@ -159,7 +160,7 @@ func printSection(out io.Writer, head string, rows [][]string) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	if err := table(out, painterFor(out), head, rows); err != nil {
+	if err := terminal.PrintTable(out, terminal.NewPainter(out), head, rows); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintln(out)

@@ -5,70 +5,17 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
-	"unicode"
 
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/timeline"
 )
-
-// stateColours has the colour for each state of a key, charge, refund or order.
-var stateColours = map[string]colour{
-	"in_doubt": red, "failed": red,
-	"held": yellow, "processing": yellow, "pending": yellow,
-	"completed": green, "succeeded": green, "paid": green,
-}
-
-func (p painter) state(text string) string {
-	c, ok := stateColours[text]
-	if !ok {
-		c = plain
-	}
-	return p.paint(c, text)
-}
-
-// sanitize quotes untrusted text that is not safe to print on a terminal.
-func sanitize(text string) string {
-	for _, r := range text {
-		if !unicode.IsPrint(r) {
-			return strconv.Quote(text)
-		}
-	}
-	return text
-}
-
-// table prints aligned columns under a header, and colours the STATE column.
-func table(out io.Writer, p painter, head string, rows [][]string) error {
-	names := strings.Split(head, "\t")
-	if columns := measureTerminal(out); columns > 0 {
-		_, err := io.WriteString(out, fitTable(p, names, rows, columns))
-		return err
-	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	line := func(paint func(column int, cell string) string, cells []string) {
-		painted := make([]string, len(cells))
-		for i, cell := range cells {
-			painted[i] = paint(i, cell)
-		}
-		_, _ = fmt.Fprintln(w, strings.Join(painted, "\t"))
-	}
-	line(func(_ int, cell string) string { return p.paint(plain, cell) }, names)
-	for _, row := range rows {
-		line(func(column int, cell string) string {
-			if names[column] == "STATE" {
-				return p.state(sanitize(cell))
-			}
-			return p.paint(plain, sanitize(cell))
-		}, row)
-	}
-	return w.Flush()
-}
 
 // list describes how items of one kind are printed.
 type list[T any] struct {
@@ -92,7 +39,7 @@ func (l list[T]) printTable(out io.Writer, items []T, limit int) error {
 	for _, item := range items {
 		rows = append(rows, l.row(item))
 	}
-	if err := table(out, painterFor(out), l.head, rows); err != nil {
+	if err := terminal.PrintTable(out, terminal.NewPainter(out), l.head, rows); err != nil {
 		return err
 	}
 	if len(items) == limit {
@@ -141,16 +88,17 @@ func statusOf(key operator.Key) string {
 }
 
 func printKeyTimeline(out io.Writer, story operator.KeyTimeline) error {
-	p := painterFor(out)
+	p := terminal.NewPainter(out)
 	text := "the key is gone: released or purged\n"
 	if key := story.Key; key != nil {
 		text = fmt.Sprintf("key %s of scope %s is %s\n%s, fence %d, claimed %s ago, lease until %s, expires %s\n",
-			sanitize(key.Key), sanitize(key.Scope), p.state(key.State), sanitize(key.RequestPath), key.Fence, age(key.Age),
+			terminal.Sanitize(key.Key), terminal.Sanitize(key.Scope), p.PaintState(key.State),
+			terminal.Sanitize(key.RequestPath), key.Fence, age(key.Age),
 			at(key.LeaseUntil), at(key.ExpiresAt))
 	}
 	text += describeTrace(story)
 	if len(story.Orders) > 0 {
-		text += "order " + sanitize(strings.Join(story.Orders, ", ")) + "\n"
+		text += "order " + terminal.Sanitize(strings.Join(story.Orders, ", ")) + "\n"
 	}
 	if _, err := io.WriteString(out, text); err != nil {
 		return err
@@ -160,16 +108,19 @@ func printKeyTimeline(out io.Writer, story operator.KeyTimeline) error {
 
 // printOrder prints an order's summary, open cases and timeline, in the locale's time zone.
 func printOrder(out io.Writer, v i18n.Locale, order operator.Order) error {
-	p := painterFor(out)
-	text := fmt.Sprintf("order %s of merchant %s: %s, %s\n%s\n", sanitize(order.ID), sanitize(order.Merchant),
-		amount(order.Amount, order.Currency), p.state(order.Status), sanitize(timeline.Summarize(v, order).Text))
+	p := terminal.NewPainter(out)
+	text := fmt.Sprintf("order %s of merchant %s: %s, %s\n%s\n",
+		terminal.Sanitize(order.ID), terminal.Sanitize(order.Merchant),
+		amount(order.Amount, order.Currency), p.PaintState(order.Status),
+		terminal.Sanitize(timeline.Summarize(v, order).Text))
 	for _, item := range order.Items {
-		text += fmt.Sprintf("  %d x %s (stock %s)\n", item.Quantity, sanitize(item.SKU), item.Stock)
+		text += fmt.Sprintf("  %d x %s (stock %s)\n", item.Quantity, terminal.Sanitize(item.SKU), item.Stock)
 	}
 	for _, c := range order.Cases {
 		if c.ResolvedAt == nil {
 			advice := adviceOn(c)
-			text += fmt.Sprintf("%s %d: %s\n  %s\n", p.paint(red, "open case"), c.ID, sanitize(advice.Happened), sanitize(advice.ToDo))
+			text += fmt.Sprintf("%s %d: %s\n  %s\n",
+				p.Paint(terminal.Red, "open case"), c.ID, terminal.Sanitize(advice.Happened), terminal.Sanitize(advice.ToDo))
 		}
 	}
 	if _, err := io.WriteString(out, text); err != nil {
@@ -185,10 +136,10 @@ func printOrder(out io.Writer, v i18n.Locale, order operator.Order) error {
 	if _, err := fmt.Fprintln(out); err != nil {
 		return err
 	}
-	return table(out, p, "TIME ("+v.Zone.String()+")\tWHAT HAPPENED", rows)
+	return terminal.PrintTable(out, p, "TIME ("+v.Zone.String()+")\tWHAT HAPPENED", rows)
 }
 
-func printMovements(out io.Writer, p painter, movements []operator.Movement) error {
+func printMovements(out io.Writer, p terminal.Painter, movements []operator.Movement) error {
 	if len(movements) == 0 {
 		return nil
 	}
@@ -216,10 +167,10 @@ func printMovements(out io.Writer, p painter, movements []operator.Movement) err
 	if _, err := fmt.Fprintln(out); err != nil {
 		return err
 	}
-	return table(out, p, "KIND\tID\tSTATE\tAMOUNT\tPROVIDER\tTRADE NO\tCODE\tNEXT QUERY\tKEY", rows)
+	return terminal.PrintTable(out, p, "KIND\tID\tSTATE\tAMOUNT\tPROVIDER\tTRADE NO\tCODE\tNEXT QUERY\tKEY", rows)
 }
 
-func printTimeline(out io.Writer, p painter, story []operator.Event) error {
+func printTimeline(out io.Writer, p terminal.Painter, story []operator.Event) error {
 	if len(story) == 0 {
 		return nil
 	}
@@ -232,14 +183,14 @@ func printTimeline(out io.Writer, p painter, story []operator.Event) error {
 	if _, err := fmt.Fprintln(out); err != nil {
 		return err
 	}
-	return table(out, p, "TIME (UTC)\tFROM\tWHAT\tOF\tFACTS", rows)
+	return terminal.PrintTable(out, p, "TIME (UTC)\tFROM\tWHAT\tOF\tFACTS", rows)
 }
 
 // facts formats an event's details as name=value pairs, sorted by name.
 func facts(detail map[string]any) string {
 	var parts []string
 	for _, fact := range operator.Facts(detail) {
-		parts = append(parts, sanitize(fact.Name+"="+fact.Value))
+		parts = append(parts, terminal.Sanitize(fact.Name+"="+fact.Value))
 	}
 	return strings.Join(parts, " ")
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/verify"
 )
@@ -139,12 +140,18 @@ func awaitAnswer[T any](ctx context.Context, ask func() T) (answer T) {
 }
 
 func printStep(out io.Writer, step verify.Step) {
-	colours := map[verify.Status]colour{verify.Passed: green, verify.Failed: red, verify.NotChecked: yellow, verify.NotApplicable: plain}
-	_, _ = fmt.Fprintf(out, "%s  %-17s  %s\n", painterFor(out).paint(colours[step.Status], fmt.Sprintf("%-14s", step.Status)), step.Name, step.Summary)
+	colours := map[verify.Status]terminal.Colour{
+		verify.Passed:        terminal.Green,
+		verify.Failed:        terminal.Red,
+		verify.NotChecked:    terminal.Yellow,
+		verify.NotApplicable: terminal.Plain,
+	}
+	_, _ = fmt.Fprintf(out, "%s  %-17s  %s\n",
+		terminal.NewPainter(out).Paint(colours[step.Status], fmt.Sprintf("%-14s", step.Status)), step.Name, step.Summary)
 	for _, problem := range step.Problems {
 		for _, line := range [][2]string{{"what", problem.Detail}, {"provider code", problem.Code}, {"request ID", problem.RequestID}, {"do", problem.Do}} {
 			if line[1] != "" {
-				_, _ = fmt.Fprintf(out, "%16s  %s\n", line[0]+":", sanitize(strings.ReplaceAll(line[1], "\n", " ")))
+				_, _ = fmt.Fprintf(out, "%16s  %s\n", line[0]+":", terminal.Sanitize(strings.ReplaceAll(line[1], "\n", " ")))
 			}
 		}
 	}
@@ -152,15 +159,16 @@ func printStep(out io.Writer, step verify.Step) {
 
 func printPayment(out io.Writer, link string, isQRCode bool) {
 	if !isQRCode {
-		_, _ = fmt.Fprintf(out, "\nOpen this link and pay:\n%s\n\n", sanitize(link))
+		_, _ = fmt.Fprintf(out, "\nOpen this link and pay:\n%s\n\n", terminal.Sanitize(link))
 		return
 	}
-	_, _ = fmt.Fprintf(out, "\nScan this code and pay:\n%s%s\n\n", drawQRCode(link, painterFor(out)), sanitize(link))
+	_, _ = fmt.Fprintf(out, "\nScan this code and pay:\n%s%s\n\n",
+		drawQRCode(link, terminal.NewPainter(out)), terminal.Sanitize(link))
 }
 
 // drawQRCode draws a QR code with block characters, two rows of squares per line of text. The characters form the
 // light squares, so the background must be dark. If colours are on, drawQRCode makes the background black.
-func drawQRCode(content string, p painter) string {
+func drawQRCode(content string, p terminal.Painter) string {
 	code, err := qr.Encode(content, qr.M, qr.Auto)
 	if err != nil {
 		return "" // too long for a QR code; the link is printed anyway

@@ -1,4 +1,5 @@
-package cli
+// Package flagvalue parses and validates the values of command-line flags.
+package flagvalue
 
 import (
 	"errors"
@@ -34,8 +35,8 @@ func (v typedValue) Set(text string) error {
 	}
 }
 
-// acceptTypedValues applies typedValue to the flags of a command and of its subcommands.
-func acceptTypedValues(cmd *cobra.Command) {
+// AcceptTyped applies typedValue to the flags of a command and of its subcommands.
+func AcceptTyped(cmd *cobra.Command) {
 	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
 		switch flag.Value.Type() {
 		case "duration", "bool", "int", "int64":
@@ -46,6 +47,6 @@ func acceptTypedValues(cmd *cobra.Command) {
 		}
 	})
 	for _, below := range cmd.Commands() {
-		acceptTypedValues(below)
+		AcceptTyped(below)
 	}
 }

@@ -1,0 +1,70 @@
+// Package terminal measures, wraps, colours and aligns the text that commands print.
+package terminal
+
+import (
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"golang.org/x/term"
+	"golang.org/x/text/width"
+)
+
+// narrowestText is the fewest columns into which text is wrapped.
+const narrowestText = 24
+
+// MeasureWidth returns the number of columns, or 0 if the output is not a terminal.
+func MeasureWidth(out io.Writer) int {
+	if file, ok := out.(*os.File); ok {
+		if columns, _, err := term.GetSize(int(file.Fd())); err == nil {
+			return columns
+		}
+	}
+	return 0
+}
+
+// MeasureText counts the columns that text takes. A Chinese character takes two.
+func MeasureText(text string) (columns int) {
+	for _, r := range text {
+		columns++
+		if kind := width.LookupRune(r).Kind(); kind == width.EastAsianWide || kind == width.EastAsianFullwidth {
+			columns++
+		}
+	}
+	return columns
+}
+
+// WrapText breaks text that starts at the column indent, and indents the further lines. It breaks only at spaces, so
+// that IDs can still be copied. With 0 columns, it changes nothing.
+func WrapText(text string, indent, columns int) string {
+	if columns == 0 {
+		return text
+	}
+	var out strings.Builder
+	used, room := 0, max(columns-indent, narrowestText)
+	for i, word := range strings.Split(text, " ") {
+		size := MeasureText(word)
+		if i > 0 && used+1+size > room {
+			out.WriteString("\n" + strings.Repeat(" ", indent))
+			used = 0
+		} else if i > 0 {
+			out.WriteByte(' ')
+			used++
+		}
+		out.WriteString(word)
+		used += size
+	}
+	return out.String()
+}
+
+// Sanitize quotes untrusted text that is not safe to print on a terminal.
+func Sanitize(text string) string {
+	for _, r := range text {
+		if !unicode.IsPrint(r) {
+			return strconv.Quote(text)
+		}
+	}
+	return text
+}
