@@ -89,7 +89,7 @@ nightly)
     ;;
 race)
     if [ $# = 0 ]; then
-        run_for_pooler -race ./internal/{api,outbox} || failed=1
+        run_for_pooler -race ./internal/{suites/paymentapi,api,outbox} || failed=1
         set -- ./internal/{database/postgres,payments/...,proxy}
     fi
     run_tests -race "$@"
@@ -124,7 +124,7 @@ citus)
     if [ $# = 0 ]; then
         PAYONCE_TEST_SOURCE=citus run_tests -tags slow,citus -run 'OnCitus$' ./migrations ./clients/conformance || failed=1
         PAYONCE_TEST_SOURCE=citus scripts/test.sh matrix || failed=1
-        set -- ./internal/{suites/sharding,api,guard,operator,outbox,reconciliation,console}
+        set -- ./internal/{suites/sharding,suites/paymentapi,api,guard,operator,outbox,reconciliation,console}
     fi
     PAYONCE_TEST_SOURCE=citus run_tests -tags citus -p 2 -skip "^($names)\$" "$@"
     ;;
