@@ -83,10 +83,10 @@ func TestGoPackage(t *testing.T) {
 
 func checkReleasedGo(t *testing.T, s *target) {
 	const replay = "200 replay"
-	checkGoProgram(t, s, "4e63e1b", "go", map[string]string{"/options": replay, "/legacy": replay, "/implicit-200": replay, "/once": "200"})
-	checkGoProgram(t, s, "f9bf0018", "go-format4", map[string]string{"/gorm": replay, "/sql": replay, "/pgx": replay})
-	checkGoProgram(t, s, "3eff043c", "go-format5", map[string]string{"/gorm": replay, "/durable": replay, "/tenant": replay})
-	checkGoProgram(t, s, "226500bc", "go-format6", map[string]string{"/wait": replay, "/job": replay})
+	checkGoProgram(t, s, "4e63e1b", "v0.3.0/go", map[string]string{"/options": replay, "/legacy": replay, "/implicit-200": replay, "/once": "200"})
+	checkGoProgram(t, s, "f9bf0018", "v0.4.0/go", map[string]string{"/gorm": replay, "/sql": replay, "/pgx": replay})
+	checkGoProgram(t, s, "3eff043c", "v0.5.0/go", map[string]string{"/gorm": replay, "/durable": replay, "/tenant": replay})
+	checkGoProgram(t, s, "226500bc", "v0.6.0/go", map[string]string{"/wait": replay, "/job": replay})
 }
 
 // checkGoProgram builds one program with a released package and with the current one, and checks that each build
@@ -95,7 +95,7 @@ func checkGoProgram(t *testing.T, s *target, commit, program string, retries map
 	dir := t.TempDir()
 	_, err := clientapps.Run(t.Context(), findRoot(t), "sh", "-euc", `
 		git archive "$1" clients/go examples/middleware/nethttp | tar -x -C "$0"
-		mkdir -p "$0/clients/conformance/released"; cp -R "$2" "$0/$2"
+		mkdir -p "$0/${2%/*}"; cp -R "$2" "$0/$2"
 		go build -C "$2" -buildvcs=false -ldflags='-s -w' -o "$0/today"
 		go build -C "$0/$2" -buildvcs=false -ldflags='-s -w' -o "$0/released"`, dir, commit, "clients/conformance/released/"+program)
 	require.NoError(t, err)

@@ -49,7 +49,7 @@ func checkExpress(t *testing.T, s *target) {
 // checkReleasedNest runs a program for release 0.4.0 in the NestJS app's build, which has a generated Prisma client.
 func checkReleasedNest(t *testing.T, s *target) {
 	last := len(s.command) - 1
-	program := findRoot(t) + "/clients/conformance/released/node/format4-nestjs.js"
+	program := findRoot(t) + "/clients/conformance/released/v0.4.0/node/format4-nestjs.js"
 	command := slices.Concat([]string{"env", "DATABASE_URL=" + s.db.URL}, s.command[:last])
 	_, err := clientapps.Run(t.Context(), t.TempDir(), append(command, program, filepath.Dir(s.command[last]))...)
 	require.NoError(t, err)
@@ -84,10 +84,10 @@ func newNodeProject(t *testing.T) *project {
 func TestReleasedNode(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ program, commit, key, orders string }{
-		{"program.js", "4e63e1b", "/transaction-undefined", "3"},
-		{"format4.js", "f9bf0018", "/drizzle-0", "12"},
-		{"format5.js", "3eff043c", "/typeorm-201", "8"},
-		{"format6.js", "226500bc", "/waiting-201", "4"},
+		{"v0.3.0/node/program.js", "4e63e1b", "/transaction-undefined", "3"},
+		{"v0.4.0/node/format4.js", "f9bf0018", "/drizzle-0", "12"},
+		{"v0.5.0/node/format5.js", "3eff043c", "/typeorm-201", "8"},
+		{"v0.6.0/node/format6.js", "226500bc", "/waiting-201", "4"},
 	} {
 		t.Run(c.program, func(t *testing.T) {
 			t.Parallel()
@@ -97,7 +97,7 @@ func TestReleasedNode(t *testing.T) {
 				NODE_PATH=$MODULES node today/payonce/lib/cli.js install
 				psql -c 'CREATE TABLE public.orders (order_id text)' "$DATABASE_URL"`)
 			run := func(version, event string) string {
-				return p.run(`NODE_PATH=$PWD/` + version + `:$MODULES node "$ROOT/clients/conformance/released/node/` + c.program + `" ` + event)
+				return p.run(`NODE_PATH=$PWD/` + version + `:$MODULES node "$ROOT/clients/conformance/released/` + c.program + `" ` + event)
 			}
 			first := run("released", "1")
 			require.Contains(t, first, c.key+" retry 201 true")

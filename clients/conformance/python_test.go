@@ -88,27 +88,32 @@ func TestPythonPackage(t *testing.T) {
 func TestReleasedPython(t *testing.T) {
 	t.Parallel()
 	t.Run("first release", func(t *testing.T) {
-		checkReleasedPython(t, "4e63e1b", "main", "/options", "/transaction", "/pool", "/session", "/earlier/hold")
+		checkReleasedPython(t, "v0.3.0", "4e63e1b", "main",
+			"/options", "/transaction", "/pool", "/session", "/earlier/hold")
 	})
 	t.Run("format 4", func(t *testing.T) {
-		checkReleasedPython(t, "f9bf0018", "format4", "/begin", "/isolation", "/commit", "/joined", "/django/orders")
+		checkReleasedPython(t, "v0.4.0", "f9bf0018", "format4",
+			"/begin", "/isolation", "/commit", "/joined", "/django/orders")
 	})
 	t.Run("format 5", func(t *testing.T) {
-		checkReleasedPython(t, "3eff043c", "format5", "/tenant", "/durable", "/snapshot", "/pool", "/own", "/django/orders")
+		checkReleasedPython(t, "v0.5.0", "3eff043c", "format5",
+			"/tenant", "/durable", "/snapshot", "/pool", "/own", "/django/orders")
 	})
 	t.Run("format 6", func(t *testing.T) {
-		checkReleasedPython(t, "226500bc", "format6", "/wait", "/job", "/async-job", "/django/orders", "/django/job")
+		checkReleasedPython(t, "v0.6.0", "226500bc", "format6",
+			"/wait", "/job", "/async-job", "/django/orders", "/django/job")
 	})
 }
 
-func checkReleasedPython(t *testing.T, commit, module string, paths ...string) {
+func checkReleasedPython(t *testing.T, release, commit, module string, paths ...string) {
 	p := newPythonProject(t)
 	p.run(`PYTHONPATH=$ROOT/clients/python python -B -m payonce install
 		psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"
 		git -C "$ROOT" archive --prefix=released/ ` + commit + `:clients/python | tar -x`)
 	var earlier []request
 	for _, source := range []string{"released", "$ROOT/clients/python"} {
-		s := p.serve(`PYTHONPATH=` + source + `:$ROOT/clients/conformance/released/python exec python -B -m uvicorn ` + module + ":app")
+		s := p.serve(`PYTHONPATH=` + source + `:$ROOT/clients/conformance/released/` + release +
+			`/python exec python -B -m uvicorn ` + module + ":app")
 		for _, r := range earlier {
 			require.Equal(t, r.id, s.expect(t, r, "201 replay").header.Get("X-Receipt"))
 		}

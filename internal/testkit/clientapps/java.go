@@ -28,7 +28,7 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 	}
 	_, layer, _ := strings.Cut(stack, "-")
 	return BuildSpringApp(ctx, root, dir, stack, "shop.ShopApplication", app+"resources",
-		app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/java/format*/*.java")
+		app+"shop/*.java", app+layer+"/*.java", "clients/conformance/released/*/java/*Controller.java")
 }
 
 // BuildSpringApp compiles payonce's Spring Boot starter and the given sources, and returns the command that runs the

@@ -15,4 +15,4 @@ require (
 	golang.org/x/text v0.41.0 // indirect
 )
 
-replace github.com/payonce/payonce/clients/go => ../../../go
+replace github.com/payonce/payonce/clients/go => ../../../../go
