@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v85/webhook"
 
@@ -674,14 +675,29 @@ func TestTotalOfARefundThatIsOnItsWay(t *testing.T) {
 	t.Parallel()
 	var h *harness
 	acknowledged := make(chan int, 1)
-	tell := func() {
+	send := func() {
 		got, err := h.send(t.Context(), http.MethodPost, "/webhooks/alipay", "{}", nil)
 		if err != nil {
 			got.status = 0
 		}
 		acknowledged <- got.status
 	}
-	h = setup(t, withProvider(only("alipay", func(p psp.Provider) psp.Provider { return earlyEvents{p, tell} })))
+	o, _ := observed(t)
+	countTries := func() (tries int) {
+		for _, span := range o.spans() {
+			if span.Name == "payments.apply_webhook" {
+				tries++
+			}
+		}
+		return tries
+	}
+	tell := func() {
+		before := countTries()
+		go send()
+		assert.Eventually(t, func() bool { return countTries() > before }, time.Minute, 5*time.Millisecond)
+	}
+	h = setupAlone(t, func(options *setupOptions) { options.config.Tracing = o.tracing },
+		withProvider(only("alipay", func(p psp.Provider) psp.Provider { return earlyEvents{p, tell} })))
 	h.paidOrder("order-1", 1000)
 	require.Equal(t, http.StatusCreated, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 400)).status)
 	require.Equal(t, http.StatusOK, <-acknowledged)
@@ -691,12 +707,11 @@ func TestTotalOfARefundThatIsOnItsWay(t *testing.T) {
 // earlyEvents is a provider that sends a refund's webhook before its response.
 type earlyEvents struct {
 	psp.Provider
-	tell func()
+	tell func() // returns once the server has tried to apply the webhook
 }
 
 func (e earlyEvents) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
-	go e.tell()
-	time.Sleep(300 * time.Millisecond)
+	e.tell()
 	return e.Provider.Refund(ctx, request)
 }
 

@@ -3,6 +3,7 @@ package integration
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -26,6 +27,18 @@ func (f *fixture) holdKey(options ...guard.Option) (finish func()) {
 	case <-ended:
 	}
 	return func() { close(resumed); <-ended }
+}
+
+// startWaiter returns once a duplicate is waiting for its key. It sends two duplicates and lets only one wait, so the
+// refusal of the other proves it. The channel receives the waiter's result.
+func (f *fixture) startWaiter(sendDuplicate func() string) <-chan string {
+	f.guard.SetMaxWaiters(1)
+	results := make(chan string, 2)
+	for range 2 {
+		go func() { results <- sendDuplicate() }()
+	}
+	<-results
+	return results
 }
 
 func TestWaitersAreLimited(t *testing.T) {
@@ -61,21 +74,27 @@ func TestWaiterStopsWithItsContext(t *testing.T) {
 func TestWaiterNeedsNoOldSnapshot(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db := open(2, "default_transaction_isolation", "serializable")
-		finish, finished := f.holdKey(db.join), make(chan struct{})
-		time.AfterFunc(200*time.Millisecond, func() { finish(); close(finished) })
-		expectJob(f, "1 true", give(2), db.join, guard.Wait(time.Hour))
-		<-finished
+		finish := f.holdKey(db.join)
+		result := f.startWaiter(func() string {
+			return fmt.Sprint(guard.Run(f.t.Context(), f.guard, "jobs", f.key, nil, give(2), db.join, guard.Wait(time.Hour)))
+		})
+		finish()
+		if got := <-result; got != "1 true <nil>" {
+			f.t.Errorf("got %q", got)
+		}
 	})
 }
 
 func TestDoubleClickEndsOnThePaidPage(t *testing.T) {
 	f, second := newFixture(t), make(chan string, 1)
-	again := *f
 	var handler http.Handler
 	handler = f.wrap(func(w http.ResponseWriter, r *http.Request) {
-		again.body = "csrf=2&amount=5&key=" + f.key
-		go func() { second <- again.send(handler, "") }()
-		time.Sleep(200 * time.Millisecond)
+		result := f.startWaiter(func() string {
+			again := fixture{t: t, body: "csrf=2&amount=5&key=" + f.key}
+			summary := again.send(handler, "")
+			return summary + " " + again.header.Get("Location")
+		})
+		go func() { second <- <-result }()
 		w.Header().Set("Location", "/paid/"+r.PostFormValue("amount"))
 		w.WriteHeader(http.StatusSeeOther)
 	}, guard.Wait(time.Hour),
@@ -86,7 +105,7 @@ func TestDoubleClickEndsOnThePaidPage(t *testing.T) {
 			return r.PostForm.Encode()
 		}))
 	f.body = "csrf=1&amount=5&key=" + f.key
-	if got := f.send(handler, "") + ", " + <-second + " " + again.header.Get("Location"); got != "303, 303 replay /paid/5" {
+	if got := f.send(handler, "") + ", " + <-second; got != "303, 303 replay /paid/5" {
 		t.Errorf("got %q", got)
 	}
 	f.body = "csrf=1&amount=6&key=" + f.key
