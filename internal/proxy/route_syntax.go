@@ -32,10 +32,16 @@ var (
 	pathVariable = regexp.MustCompile(variableSyntax)
 	// A slash between braces or brackets belongs to a regular expression, and does not end the segment.
 	pathSegment = regexp.MustCompile(`(?:` + variableSyntax + `|\[[^\]]*\]|[^/])+`)
+	// Google's HTTP rules bind several segments to one name, as in {name=orders/*}.
+	resourceName = regexp.MustCompile(`\{[\w.]+=[\w*-]+(?:/[\w*-]+)+\}`)
 )
 
 // respellPath translates a path from another router's syntax. It returns any other path unchanged.
 func respellPath(path string) string {
+	path = resourceName.ReplaceAllStringFunc(decodePath(strings.TrimSpace(path)), func(variable string) string {
+		_, segments, _ := strings.Cut(variable, "=")
+		return strings.NewReplacer("**", "{rest:.*}", "*", "{id}", "}", "").Replace(segments)
+	})
 	if strings.HasSuffix(path, "/*") {
 		path += "*" // a final star stands for any number of segments
 	}
@@ -47,6 +53,20 @@ func respellPath(path string) string {
 		}
 		return segment
 	})
+}
+
+// decodePath removes percent-encoding, because routes match the decoded path. It keeps an ambiguous path, whose
+// requests are always guarded.
+func decodePath(path string) string {
+	decoded, err := url.PathUnescape(path)
+	literal := pathVariable.ReplaceAllString(path, "1")
+	if err != nil || !strings.Contains(literal, "%") {
+		return path
+	}
+	if sample, err := url.Parse(literal); err != nil || !isUnambiguousPath(sample) {
+		return path
+	}
+	return decoded
 }
 
 // checkSyntax refuses a guarded route in another router's syntax, if the requests that it means would pass with the

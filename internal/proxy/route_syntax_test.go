@@ -22,7 +22,10 @@ func TestRoutesInAnotherSyntax(t *testing.T) {
 		},
 		"/o/{rest:.*}": {"/o/*", "/o/**", "/o/.*", "/o/*rest", "/o/<path:rest>", "/o/[...rest]", "/o/{rest:path}"},
 		"/o{rest:.*}":  {"/o*"},
-		"/o":           {"/o?action=pay"},
+		"/o":           {"/o?action=pay", "/o ", "/o\n"},
+		"/café/{id}":   {"/caf%C3%A9/{id}", "/caf%c3%a9/:id"},
+
+		"/v1/shops/{id}/o/{id}:cancel": {"/v1/{order.name=shops/*/o/*}:cancel"},
 	} {
 		for _, path := range paths {
 			require.ErrorContains(t, load(Off, path, Required, ""), "write "+strconv.Quote(want), path)
@@ -32,9 +35,11 @@ func TestRoutesInAnotherSyntax(t *testing.T) {
 			require.NoError(t, load(Off, path, Required, `{path: "/{a:.*}", guard: required}`), path)
 		}
 		require.Equal(t, want, respellPath(want))
+		require.NoError(t, load(Off, want, Required, ""), want)
 	}
 	for _, path := range []string{
 		"/", "/v1/orders:cancel", "/v1/{id}:cancel", "/$batch", "/Orders({id})/Pay", "/{id:[0-9]{3}}", "/{a:x/.*/y}", "/支付",
+		"/v1/{name=*}:cancel", "/100%", "/a%2Fb/{id}", "/{id:[a-z%20]+}",
 	} {
 		require.Equal(t, path, respellPath(path))
 	}
