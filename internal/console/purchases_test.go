@@ -70,6 +70,19 @@ func TestListsSayWhatWasBoughtAndWhyItWasRefundedUntilErasure(t *testing.T) {
 	}
 }
 
+func TestCaseExportHasTheExcessOfItsPage(t *testing.T) {
+	t.Parallel()
+	h := setupSimulated(t, console.Access{Password: password}, pgtest.New(t), pspsim.Options{})
+	require.Equal(t, http.StatusCreated, h.payByCard("twice", "pm_card_visa", 1000, "USD", ""))
+	_, err := h.conn.Exec(t.Context(),
+		`SELECT payments.open_case('shop', 'refunded_twice', 'twice', NULL, 'lost', '{"excess": 300}')`)
+	require.NoError(t, err)
+
+	ann := h.ann()
+	require.Contains(t, ann.get("/console/cases").text(), "US$3.00")
+	require.Regexp(t, `,excess\s+.*,USD,0\.00,,,3\.00\s`, ann.get("/console/cases?format=csv").body)
+}
+
 func TestListsMarkAndFilterDisputes(t *testing.T) {
 	t.Parallel()
 	h := setupSimulated(t, console.Access{Password: password}, pgtest.New(t), pspsim.Options{})

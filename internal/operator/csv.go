@@ -74,13 +74,17 @@ func (d *Desk) WriteCSV(ctx context.Context, out io.Writer, list List, q Query, 
 			if amount == 0 { // a movement that a statement lacks
 				amount, _ = c.Detail["known"].(float64)
 			}
+			excess := ""
+			if value, ok := c.Detail["excess"].(float64); ok {
+				excess = money.Format(int64(value), c.Currency)
+			}
 			number, _ := c.Detail["trade_no"].(string)
 			return []string{
 				at(c.OpenedAt), due, strconv.FormatInt(c.ID, 10), c.Kind, c.Merchant, c.OrderID, c.Provider, number, resolved, orEmpty(c.ResolvedBy),
 				orEmpty(c.Reason), c.Currency,
-			}, []string{money.Format(int64(amount), c.Currency), c.formatFee("fee"), c.formatFee("agreed_fee")}
+			}, []string{money.Format(int64(amount), c.Currency), c.formatFee("fee"), c.formatFee("agreed_fee"), excess}
 		}, "opened ("+zone.String()+")", "answer until", "case", "kind", "merchant", "order", "provider", "provider's number", "resolved", "by",
-			"reason", "currency", "amount", "fee", "agreed fee")
+			"reason", "currency", "amount", "fee", "agreed fee", "excess")
 	}
 	return fmt.Errorf("there is no list %q", list)
 }
