@@ -61,7 +61,7 @@ linters:
             - "**/internal/**"
             - "!**/internal/{demo,pspsim,suites,testkit}/**"
             - "!**/bench/**"
-            - "!**/internal/{api,cli,console,merchants,proxy,server,verify,operator/timeline}/**"
+            - "!**/internal/{api,cli,console,merchants,proxy,server,verify,operator/decisions,operator/timeline}/**"
             - "!$test"
           deny:
             - {pkg: github.com/payonce/payonce/internal/doctor, desc: service layer}

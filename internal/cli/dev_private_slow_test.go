@@ -28,7 +28,7 @@ func TestDevWorksTheSameTheSecondTime(t *testing.T) {
 	require.NoError(t, os.Chmod(folder, 0o755)) // under root, PostgreSQL runs as another user
 	for round, flag := range []string{"--fresh", "--fresh", "--fresh=false"} {
 		text, stop, err := runUntilStopped(t, func(ctx context.Context, ready func(_, _ string) error) error {
-			root := newRoot()
+			root := newRoot() //nolint:contextcheck // the command gets its context when it runs
 			root.SetOut(welcomeWriter(ready))
 			root.SetArgs([]string{"dev", flag, "--data-dir", folder, "--listen=127.0.0.1:0", "--sim-listen=127.0.0.1:0"})
 			return root.ExecuteContext(ctx)

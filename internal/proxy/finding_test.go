@@ -15,7 +15,7 @@ func TestOperatorsFindWhatTheProxySent(t *testing.T) {
 	s, _ := serveHandler(t, `
 defaults: {scope: "header:x-user-id"}
 routes: [{path: /jwt, scope: "jwt:Authorization"}]`, func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.WriteString(w, r.Header.Get("Idempotency-Downstream-Key"))
+		_, _ = io.WriteString(w, r.Header.Get("Idempotency-Downstream-Key")) //nolint:gosec // the test reads its own header back
 	})
 	for i := range 8 {
 		user := fmt.Sprint("李", i)

@@ -75,7 +75,9 @@ func (w *keyWalk) call(ctx context.Context, statement string, arguments []any, r
 	})
 }
 
-func (w *keyWalk) record(step ...any) { w.log = append(w.log, strings.TrimSpace(fmt.Sprintln(step...))) }
+func (w *keyWalk) record(step ...any) {
+	w.log = append(w.log, strings.TrimSpace(fmt.Sprintln(step...)))
+}
 
 func expect[T comparable](got, want T, err error) error {
 	if err == nil && got != want {

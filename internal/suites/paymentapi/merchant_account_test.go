@@ -44,7 +44,7 @@ func TestSuspendedAccountDeclinesNoBuyer(t *testing.T) {
 
 func TestAccountCodesAreNoDeclines(t *testing.T) {
 	t.Parallel()
-	forEachMethod(t, []payMethod{alipayCode, wechatCode, stripeVisa}, func(t *testing.T, p *purchase) {
+	forEachMethod(t, []payMethod{alipayCode, wechatCode, stripeVisa}, func(_ *testing.T, p *purchase) {
 		for _, code := range providers.Describe(p.provider).Declines[psp.DeclineMerchantAccount] {
 			p.rejectNextCharge(code)
 			p.expect(p.tap(code), http.StatusBadGateway, "provider_code", code)
