@@ -62,8 +62,9 @@ func runNodeSuite(t *testing.T, command ...string) {
 	env := []string{
 		"env", "PATH=" + programs + ":" + os.Getenv("PATH"), "PAYONCE_TEST_DATABASE_URL=" + startServer(t).Empty(t).URL,
 	}
-	_, err = clientapps.Run(t.Context(), findRoot(t)+"/clients/node", append(env, command...)...)
-	require.NoError(t, err)
+	if _, err = clientapps.Run(t.Context(), findRoot(t)+"/clients/node", append(env, command...)...); err != nil {
+		t.Fatal(err) // require would cut off the end of the output, which lists the failures.
+	}
 }
 
 func TestNodePackage(t *testing.T) {

@@ -73,7 +73,7 @@ func runPythonTests(t *testing.T, command string) {
 	venv, err := clientapps.FindPython(t.Context(), findRoot(t))
 	require.NoError(t, err)
 	p := newProject(t)
-	p.env = append(p.env, "VENV="+venv, "PYTHONDONTWRITEBYTECODE=1", "PYTEST_ADDOPTS=-q -p no:cacheprovider",
+	p.env = append(p.env, "VENV="+venv, "PYTHONDONTWRITEBYTECODE=1", "PYTEST_ADDOPTS=-p no:cacheprovider",
 		"PAYONCE_TEST_DATABASE_URL="+p.db.URL)
 	p.run(`PATH=$VENV/bin:$PATH; cd "$ROOT/clients/python"; ` + command)
 }

@@ -145,7 +145,7 @@ test("a doubt is logged once, and errors and retries have the first attempt's ke
   const { downstreamKey } = first
   await assert.rejects(run(key, never), { name: 'InDoubtError', downstreamKey, message: new RegExp(downstreamKey) })
   await assert.rejects(guard.run('jobs', key, 1, never), { name: 'MismatchError', inDoubt: true, downstreamKey })
-  assert.deepEqual([count(new RegExp(`in doubt.*"jobs".*${key}.*${downstreamKey}`)), count(/private/)], [1, 0])
+  assert.deepEqual([count(new RegExp(`in doubt.*${key}.*${downstreamKey}`)), count(/private|"jobs"/)], [1, 0])
   await passTime(key, '3 hours')
   const findAge = ({ firstAttemptAt }) => Math.round((first.firstAttemptAt - firstAttemptAt) / 3600000)
   assert.deepEqual([await run(key, never).catch(findAge), (await run(key, findAge, { recovers: true })).value], [3, 3])
