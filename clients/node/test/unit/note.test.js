@@ -27,9 +27,9 @@ test('a note is a small JSON object that PostgreSQL can store', () => {
 })
 
 test('a key stays on one line of the log', () => {
-  const doubt = { scope: 'a\nb', key: '\x1b[2J\x9b\u2028"', downstreamKey: 'c' }
+  const doubt = { key: 'a\nb\x1b[2J\x9b\u2028"', downstreamKey: 'c' }
   assert.match(describeKey(doubt), /^[ -~]+$/)
-  assert.deepEqual(JSON.parse(describeKey(doubt)), doubt)
+  assert.deepEqual(JSON.parse(describeKey({ ...doubt, scope: 'secret' })), doubt)
 })
 
 test('a verdict refuses a response that could not be replayed', () => {
