@@ -54,7 +54,10 @@ func TestReleases(t *testing.T) {
 			t.Run("mixed", func(t *testing.T) {
 				runMatrix(t, deployment{old, current}, func(c cell, got result) string {
 					before, hasRun := alone.Load(c)
-					if hasRun && got.isWorseThan(before.(result)) && !expected.find(c).allows(got) {
+					if !hasRun {
+						return "there is no result of the release alone to compare with"
+					}
+					if got.isWorseThan(before.(result)) && !expected.find(c).allows(got) {
 						return fmt.Sprint("alone, the release got ", before)
 					}
 					return ""
