@@ -19,7 +19,6 @@ import (
 	"github.com/pb33f/libopenapi-validator/config"
 	validation "github.com/pb33f/libopenapi-validator/errors"
 	"github.com/pb33f/libopenapi-validator/helpers"
-	"github.com/pb33f/libopenapi-validator/paths"
 	v3 "github.com/pb33f/libopenapi/datamodel/high/v3"
 	"github.com/stretchr/testify/require"
 
@@ -136,8 +135,11 @@ func (d described) checkProblem(r *http.Request, answer *recorded) error {
 	if err := json.Unmarshal(answer.body.Bytes(), &got); err != nil {
 		return err
 	}
-	item, _, _ := paths.FindPath(r, d.model, nil)
-	response := helpers.ExtractOperation(r, item).Responses.FindResponseByCode(answer.status)
+	operation, known := d.operation(r)
+	if !known {
+		return fmt.Errorf("problem %+v belongs to no operation", got)
+	}
+	response := operation.Responses.FindResponseByCode(answer.status)
 	example := response.Content.GetOrZero(httpserver.ProblemType).Examples.GetOrZero(got.Code)
 	if example == nil || example.Value.Decode(&want) != nil || got != want {
 		return fmt.Errorf("problem %+v is not among the examples", got)
