@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -149,15 +150,9 @@ func (d described) checkProblem(r *http.Request, answer *recorded) error {
 
 // operation returns the operation in openapi.yaml that matches the request's path and method.
 func (d described) operation(r *http.Request) (*v3.Operation, bool) {
+	fits := func(want, got string) bool { return want == got || strings.HasPrefix(want, "{") && got != "" }
 	for path, item := range d.model.Paths.PathItems.FromOldest() {
-		fixed, parameter, _ := strings.Cut(path, "{")
-		rest, under := strings.CutPrefix(r.URL.EscapedPath(), fixed)
-		if _, end, _ := strings.Cut(parameter, "}"); end != "" {
-			var ends bool
-			rest, ends = strings.CutSuffix(rest, end)
-			under = under && ends
-		}
-		if under && (rest == "" && parameter == "" || rest != "" && parameter != "" && !strings.Contains(rest, "/")) {
+		if slices.EqualFunc(strings.Split(path, "/"), strings.Split(r.URL.EscapedPath(), "/"), fits) {
 			operation := helpers.ExtractOperation(r, item)
 			return operation, operation != nil
 		}
