@@ -9,7 +9,8 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_until timestamptz;
+    v_until  timestamptz;
+    v_detail text;
 BEGIN
     IF p_fence IS NULL THEN
         RETURN NULL;
@@ -28,6 +29,12 @@ BEGIN
             WHEN SQLSTATE 'IK019' THEN
                 RETURN NULL;
             WHEN serialization_failure THEN
+                -- SERIALIZABLE also fails an insert because of what other transactions have read, which says nothing
+                -- about a renewal. Only that error has a detail.
+                GET STACKED DIAGNOSTICS v_detail = PG_EXCEPTION_DETAIL;
+                IF v_detail <> '' THEN
+                    RAISE;
+                END IF;
                 RETURN clock_timestamp() + interval '1 second';
         END;
     END IF;
