@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -71,6 +72,29 @@ func TestALockedOrFailingKeyBlocksNoOther(t *testing.T) {
 	require.ElementsMatch(t, []string{"k5", "k6"}, drain())
 	run(t, stuck, "ROLLBACK")
 	require.ElementsMatch(t, []string{"k2", "k3"}, drain(), "keys without a verdict pause")
+}
+
+func TestHandOutFindsTheKeyAfterOneThatAnotherReconcilerTook(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	first, second := db.Conn(t), db.Conn(t)
+	fillDoubts(t, first, 3, 3)
+	fillDoubts(t, first, 6, 6)
+	// Pause next_doubt after it has skipped a locked key.
+	run(t, first, rows(t, first, `SELECT replace(pg_get_functiondef('guard.next_doubt'::regproc),
+		'IF NOT FOUND THEN', 'IF NOT FOUND THEN PERFORM pg_advisory_xact_lock(1);')`)[0])
+	run(t, first, "BEGIN; SELECT pg_advisory_xact_lock(1)")
+	require.Equal(t, []string{"k3"}, rows(t, first, "SELECT key FROM guard.next_doubt()"))
+
+	var key string
+	waiter, done := second.PgConn().PID(), make(chan error, 1)
+	go func() { done <- second.QueryRow(t.Context(), "SELECT key FROM guard.next_doubt()").Scan(&key) }()
+	require.Eventually(t, func() bool {
+		return len(rows(t, first, fmt.Sprintf("SELECT unnest(pg_blocking_pids(%d))::text", waiter))) > 0
+	}, time.Minute, 10*time.Millisecond)
+	run(t, first, "COMMIT")
+	require.NoError(t, <-done)
+	require.Equal(t, "k6", key)
 }
 
 // PostgreSQL plans a statement for its actual parameters at first, and drops whatever they make redundant.

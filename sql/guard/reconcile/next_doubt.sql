@@ -30,7 +30,7 @@ DECLARE
     v_match   jsonb := guard.read_note(coalesce(p_match, '{}'), 'p_match');
     v_now     timestamptz := clock_timestamp();
     v_schema  text;
-    v_skipped int;
+    v_skipped text[] := '{}';
     v_scope   text;
     v_key     text;
     v_seen    guard.idempotency_keys;
@@ -40,7 +40,6 @@ BEGIN
     -- Keys that were claimed without a schema are a second range of the index. The two ranges take turns at random, so
     -- that a backlog in one cannot block the other.
     FOREACH v_schema IN ARRAY CASE WHEN random() < 0.5 THEN ARRAY[p_schema, NULL] ELSE ARRAY[NULL, p_schema] END LOOP
-        v_skipped := 0;
         LOOP
             SELECT k.scope, k.key, k.fence, k.due_at, k.lease_until
               INTO v_scope, v_key, v_seen.fence, v_seen.due_at, v_seen.lease_until
@@ -50,8 +49,9 @@ BEGIN
              WHERE k.note IS NOT NULL AND k.due_at <= v_now AND k.note @> v_match
                AND (k.app_schema COLLATE "C" = v_schema OR v_schema IS NULL AND k.app_schema IS NULL)
                AND (k.completed_at IS NOT NULL OR greatest(k.lease_until, r.lease_until) <= v_now)
+               AND length(k.scope)::text || ':' || k.scope || k.key <> ALL (v_skipped)
              ORDER BY k.app_schema COLLATE "C", k.due_at
-             LIMIT 1 OFFSET v_skipped;
+             LIMIT 1;
             EXIT WHEN NOT FOUND;
 
             SELECT * INTO v_row
@@ -59,7 +59,8 @@ BEGIN
              WHERE k.scope = v_scope AND k.key = v_key
                FOR NO KEY UPDATE SKIP LOCKED;
             IF NOT FOUND THEN
-                v_skipped := v_skipped + 1;
+                -- Counting skipped keys would not do: each one leaves the range as soon as its reconciler commits.
+                v_skipped := v_skipped || (length(v_scope)::text || ':' || v_scope || v_key);
             ELSIF v_row.note IS NOT NULL
                 AND (v_row.fence, v_row.due_at, v_row.lease_until) = (v_seen.fence, v_seen.due_at, v_seen.lease_until)
             THEN
