@@ -119,19 +119,20 @@ func countWorkloads(ctx context.Context, counter *benchdb.Counter, db *benchdb.D
 // so that the two counts are comparable.
 func (w workload) callGuard(ctx context.Context, conn *pgx.Conn, key uuid.UUID) error {
 	const openSQL = "SELECT * FROM guard.open_request_with_note($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, NULL)"
-	return w.callPair(ctx, conn, key, openSQL, 10)
+	return w.callPair(ctx, conn, key, openSQL, false)
 }
 
 // callRelease does the same for the packages of the earlier release.
 func (w workload) callRelease(ctx context.Context, conn *pgx.Conn, key uuid.UUID) error {
-	return w.callPair(ctx, conn, key, "SELECT * FROM guard.open_request($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)", 8)
+	return w.callPair(ctx, conn, key, "SELECT * FROM guard.open_request($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)", true)
 }
 
-func (w workload) callPair(ctx context.Context, conn *pgx.Conn, key uuid.UUID, openSQL string, columns int) error {
+func (w workload) callPair(ctx context.Context, conn *pgx.Conn, key uuid.UUID, openSQL string, isRelease bool) error {
 	const (
-		closeSQL = "SELECT * FROM guard.close_request($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)"
-		scope    = "bench"
-		target   = "POST /v1/charges"
+		closeSQL    = "SELECT * FROM guard.close_request($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12, $13, $14, $15)"
+		completeSQL = "SELECT guard.complete_request($1, $2, $3::text::bigint, $4, $5::text::jsonb, $6, $7)"
+		scope       = "bench"
+		target      = "POST /v1/charges"
 	)
 	hash, response := sha256.Sum256(key[:]), guardops.Response()
 	var schema any
@@ -141,7 +142,10 @@ func (w workload) callPair(ctx context.Context, conn *pgx.Conn, key uuid.UUID, o
 	}
 	var outcome, fence string
 	var stored []byte
-	results := make([]any, columns)
+	results := make([]any, 10)
+	if isRelease {
+		results = results[:8]
+	}
 	results[0], results[3], results[4] = &outcome, &stored, &fence
 	err := conn.QueryRow(ctx, openSQL, scope, key.String(), target, hash[:], nil, key[:], false, w.inTransaction,
 		guardops.Lease.Seconds(), guardops.TTL.Seconds(), schema).Scan(results...)
@@ -157,10 +161,14 @@ func (w workload) callPair(ctx context.Context, conn *pgx.Conn, key uuid.UUID, o
 	if err != nil {
 		return err
 	}
-	err = conn.QueryRow(ctx, closeSQL, scope, key.String(), fence, false, target, hash[:], response.Status, headers, response.Body,
-		"by_status", transaction, false, false, guardops.TTL.Seconds(), schema).Scan(&outcome, nil, nil, nil)
+	if isRelease {
+		err = conn.QueryRow(ctx, closeSQL, scope, key.String(), fence, false, target, hash[:], response.Status, headers, response.Body,
+			"by_status", transaction, false, false, guardops.TTL.Seconds(), schema).Scan(&outcome, nil, nil, nil)
+	} else {
+		err = conn.QueryRow(ctx, completeSQL, scope, key.String(), fence, response.Status, headers, response.Body, w.inTransaction).Scan(&outcome)
+	}
 	if err == nil && outcome != "completed" {
-		return fmt.Errorf("close_request returned %s", outcome)
+		return fmt.Errorf("storing the response returned %s", outcome)
 	}
 	return err
 }

@@ -89,7 +89,7 @@ func TestJavaTracers(t *testing.T) {
 			bodies := sendToFormat5(t, s)
 			s.expect(t, newRequest("/capture"), "204", "204 replay")
 			await(t, "the last request's spans are exported", func() bool { return spans.contains("/capture") })
-			require.Equal(t, agent != "sentry", spans.contains("close_request"), "an agent traces the guard's statements")
+			require.Equal(t, agent != "sentry", spans.contains("complete_request"), "an agent traces the guard's statements")
 			for _, body := range bodies {
 				forms := []string{body, hex.EncodeToString([]byte(body)), strings.ToUpper(hex.EncodeToString([]byte(body)))}
 				for offset := range 3 { // A text's base64 form depends on its offset in the input, so try all three.

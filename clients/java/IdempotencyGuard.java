@@ -1166,6 +1166,7 @@ public class IdempotencyGuard implements Filter {
         static final String CLAIM_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''), ?)";
         static final String CLOSE_HERE = "SELECT * FROM (SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) OFFSET 0) AS closed";
         static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+        static final String COMPLETE = "SELECT guard.complete_request(?, ?, ?::text::bigint, ?, ?::text::jsonb, ?, ?) AS outcome";
         static final String CURRENT_SCHEMA = "SELECT coalesce(pg_catalog.current_schema()::text, '') AS name";
         static final String ENTER = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?)";
         static final String ENTER_IN_SCHEMA = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?, ?)";
@@ -1471,14 +1472,23 @@ public class IdempotencyGuard implements Filter {
                 guard.query(connection, unseal);
                 return Row.withOutcome("completed");
             }
-            return transaction.allowsCommitStatement()
-                ? guard.query(connection, unseal + chooseStoreStatement() + "; COMMIT", listStoreArguments(ending, "committing"))
-                : guard.query(connection, unseal + chooseStoreStatement(), listStoreArguments(ending, "open"));
+            boolean isCommitting = transaction.allowsCommitStatement();
+            String commit = isCommitting ? "; COMMIT" : "";
+            return lock == null
+                ? guard.query(connection, unseal + Contract.COMPLETE + commit, listSuccessArguments(ending, isCommitting))
+                : guard.query(connection, unseal + Contract.STORE + commit,
+                    lock.listStoreArguments(ending, isCommitting ? "committing" : "open"));
         }
 
         /** Records a response without committing the handler's writes. If possible, it uses the pool or the connection that made the claim. */
         private Row storeAlone(Ending ending) throws SQLException {
             noteUse();
+            if (transaction == null && !claim.lost && ending.mayCommit()) {
+                Row row = guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.COMPLETE, listSuccessArguments(ending, false));
+                if (row.outcome().equals("completed")) {
+                    return row;
+                }
+            }
             Object[] arguments = listStoreArguments(ending, claim.lost || transaction != null && !isUnused() ? "ended" : "none");
             try {
                 if (claimedHere) {
@@ -1505,6 +1515,11 @@ public class IdempotencyGuard implements Filter {
                 return Contract.CLOSE_REQUEST;
             }
             return lock == null ? Contract.CLOSE_HERE : Contract.STORE;
+        }
+
+        private Object[] listSuccessArguments(Ending ending, boolean isCommitting) {
+            return new Object[] {
+                id.scope(), id.key(), claimed.text("fence"), ending.status(), ending.headers(), ending.body(), isCommitting};
         }
 
         private Object[] listStoreArguments(Ending ending, String state) {

@@ -52,6 +52,56 @@ func TestRenewalSteps(t *testing.T) {
 	})
 }
 
+func TestASerializationFailureIsNoRenewal(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	retry, writer, purge := db.Conn(t), db.Conn(t), db.Conn(t)
+	const (
+		begin = "BEGIN ISOLATION LEVEL SERIALIZABLE; "
+		claim = "SELECT outcome::text FROM guard.claim('s', 'k', '/', sha256(''))"
+	)
+	run(t, retry, "CREATE TABLE public.stock (items int)")
+	run(t, retry, claim)
+	run(t, retry, "UPDATE guard.idempotency_keys SET lease_until = now() - interval '1 hour'")
+	// The retry reads what one transaction writes, and then writes what another has read.
+	run(t, retry, begin+"TABLE public.stock")
+	run(t, writer, begin+"INSERT INTO public.stock VALUES (1); COMMIT")
+	run(t, purge, begin+"TABLE guard.renewals")
+	var outcome string
+	err := retry.QueryRow(t.Context(), claim).Scan(&outcome)
+	require.Empty(t, outcome, "nobody holds the key")
+	requireSQLState(t, err, "40001", "")
+
+	run(t, retry, "ROLLBACK; "+begin)
+	require.Equal(t, []string{"claimed"}, rows(t, retry, claim))
+}
+
+func TestCompleteRequestSteps(t *testing.T) {
+	t.Parallel()
+	complete := func(arguments, want string) step {
+		return step{"guard.complete_request('scope', 'key', " + arguments + ")", want}
+	}
+	open := step{"open_noted()", ""}
+	runSteps(t, map[string][]step{
+		"a repeated call changes nothing": {
+			open, complete("fence(), 201, '{}', 'a'", "completed"), {"response_status, note IS NULL" + fromKeys, "201 t"},
+			snapshot, complete("fence(), 200, '{}', 'b', true", "completed"), unchanged,
+		},
+		"a lost claim stores nothing": {
+			complete("1, 201, '{}', 'a'", "conflict"), open, snapshot,
+			complete("fence() - 1, 201, '{}', 'a'", "conflict"), complete("fence() - 1, 201, '{}', 'a', true", "IK019"),
+			unchanged, complete("fence(), 201, '{}', 'a'", "completed"), complete("fence() - 1, 201, '{}', 'a'", "conflict"),
+		},
+		"a body that was too large": {
+			open, complete("fence(), 201, '{}', NULL", "completed"), {"response_status" + fromKeys, "409"},
+		},
+		"invalid arguments": {
+			open, snapshot, complete("NULL, 201, '{}', 'a'", "IK007"), complete("fence(), 99, '{}', 'a'", "IK008"),
+			complete("fence(), 201, '[]', 'a'", "IK009"), unchanged,
+		},
+	})
+}
+
 func TestDoubtSteps(t *testing.T) {
 	t.Parallel()
 	const (

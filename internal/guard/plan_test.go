@@ -173,6 +173,7 @@ var keyCalls = []string{
 	`SELECT guard.store_request('s', 'k', repeat('0', 32), 'POST /p', sha256('a'), 200, '{}', '')`,
 	`DELETE FROM guard.idempotency_keys WHERE scope = 's' AND key = 'k'`,
 	`SELECT guard.open_requests('{s,s}', '{k,k}', '{/,/}', array_fill(sha256('a'), '{2}'), '{NULL,NULL}', '{f,f}', '{60,60}', '{60,60}')`,
+	`SELECT guard.complete_request('s', 'k', 1, 200, '{}', '')`,
 	`SELECT guard.close_requests('{s}', '{k}', '{%d}', '{200}', ARRAY['{}'], '{x}')`,
 	`DELETE FROM guard.idempotency_keys WHERE scope = 's' AND key = 'k'`,
 }

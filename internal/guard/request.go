@@ -24,13 +24,14 @@ const (
 	closeSQL = `SELECT outcome, status, headers, body
   FROM guard.close_request($1::text, $2::text, $3::text, $7::boolean, $8::text, $9::bytea, $4::int, $5::text, $6::bytea,
                            $10::text, 'none', false, false, $11::float8)`
+	storeSQL  = `SELECT guard.complete_request($1::text, $2::text, $3::text::bigint, $4::int, $5::text::jsonb, $6::bytea)`
 	cancelSQL = `SELECT ok FROM guard.cancel_request($1::text, $2::text, $3::bytea)`
 )
 
 var (
 	openSet = &postgres.SetStatement{Arguments: 8, SQL: `SELECT member, outcome, status, headers, body, fence, recovered, check_first
   FROM guard.open_requests($1::text[], $2::text[], $3::text[], $4::bytea[], $5::bytea[], $6::boolean[], $7::float8[], $8::float8[])`}
-	closeSet = &postgres.SetStatement{Arguments: 6, SQL: `SELECT member, outcome, status, headers, body
+	closeSet = &postgres.SetStatement{Arguments: 6, SQL: `SELECT member, outcome
   FROM guard.close_requests($1::text[], $2::text[], $3::text[], $4::int[], $5::text[], $6::bytea[])`}
 )
 
@@ -99,8 +100,11 @@ func (a *Attempt) Store(ctx context.Context, db DB, response Response) (Result, 
 		response.Body = []byte{} // null would mean that the body was too large
 	}
 	var row responseRow
-	err = queryRowInSet(ctx, db, closeSet, closeSQL, a.listCloseArguments("success", response.Status, headers, response.Body)...).
-		Scan(&row.outcome, &row.status, &row.headers, &row.body)
+	args := a.listCloseArguments("success", response.Status, headers, response.Body)
+	err = queryRowInSet(ctx, db, closeSet, storeSQL, args[:closeSet.Arguments]...).Scan(&row.outcome)
+	if err == nil && Outcome(row.outcome) != Completed {
+		err = db.QueryRow(ctx, closeSQL, args...).Scan(&row.outcome, &row.status, &row.headers, &row.body)
+	}
 	if err != nil {
 		return Result{}, fmt.Errorf("store the response: %w", err)
 	}

@@ -444,7 +444,7 @@ func TestAnswerThatCannotBeStored(t *testing.T) {
 		pending <- got
 	}()
 	<-s.upstream.arrived("lost")
-	_, err := s.owner.Exec(t.Context(), `REVOKE EXECUTE ON FUNCTION guard.close_request FROM payonce_app`)
+	_, err := s.owner.Exec(t.Context(), `REVOKE EXECUTE ON FUNCTION guard.complete_request FROM payonce_app`)
 	require.NoError(t, err)
 	s.upstream.letGo("lost")
 	isMade.check(t, 0, <-pending)

@@ -16,6 +16,14 @@ type record struct {
 	body    []byte
 }
 
+// bindBody returns an untyped nil for a missing body, which every driver sends as null.
+func (r record) bindBody() any {
+	if r.body == nil {
+		return nil
+	}
+	return r.body
+}
+
 // close ends the transaction and records the response. It returns nil if the handler's response may be sent. Otherwise
 // it returns the replay or the error response to send instead.
 func (a *attempt) close(ctx context.Context, response record, result Result) *outcome {
@@ -41,7 +49,7 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 		return nil
 	}
 	if !isClosed { // If the reply to COMMIT was lost, this call also finds out whether the commit succeeded.
-		if err := a.call(ctx, finishTimeout, a.describe(response, result, state, &got)); err != nil {
+		if err := a.closeAlone(ctx, response, result, state, &got); err != nil {
 			a.logDoubt(ctx, slog.LevelError, "payonce: could not record a response; its idempotency key may be in doubt",
 				"error", err)
 			return &outcome{name: "unconfirmed", cause: err}
@@ -54,6 +62,16 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 		return nil
 	}
 	return &got
+}
+
+// closeAlone records the response on the guard's own pool.
+func (a *attempt) closeAlone(ctx context.Context, response record, result Result, state string, got *outcome) error {
+	if a.route.connect == nil && state == "none" && isSuccess(result, response.status) {
+		if err := a.call(ctx, finishTimeout, a.describeSuccess(response, false, got)); err != nil || got.name == "completed" {
+			return err
+		}
+	}
+	return a.call(ctx, finishTimeout, a.describe(response, result, state, got))
 }
 
 // closeTransaction records the response in the database, and releases the connection. The handler's writes commit if
@@ -69,7 +87,7 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 	if isSuccess(result, response.status) {
 		var last []statement
 		if hasKey {
-			last = append(last, a.describe(response, result, "committing", got))
+			last = append(last, a.describeSuccess(response, true, got))
 		}
 		err := a.tx.commit(ctx, last...)
 		// errUnconfirmed means that the transaction committed, but the synchronous standby did not confirm it. This
@@ -86,19 +104,22 @@ func (a *attempt) closeTransaction(ctx context.Context, response record, result 
 	return hasKey && !a.usesGuardPool && a.tx.send(ctx, false, a.tx.listCall(a.describe(response, result, state, got))...) == nil
 }
 
+// describeSuccess builds the short SQL call that stores a success, unless the attempt has lost its claim.
+func (a *attempt) describeSuccess(response record, isCommitting bool, got *outcome) statement {
+	return statement{text: a.route.guard.statements["complete"], into: []any{&got.name}, args: []any{
+		a.claim.Scope, a.request.key, a.fence, response.status, response.headers, response.bindBody(), isCommitting,
+	}}
+}
+
 // describe builds the SQL call that records a response.
 func (a *attempt) describe(response record, result Result, state string, got *outcome) statement {
 	s, r := a.route, &a.request
-	var body any
-	if response.body != nil {
-		body = response.body
-	}
 	name := "close_request"
 	if s.connect != nil {
 		name = "close_here"
 	}
 	return statement{text: s.guard.statements[name], into: got.targets(), args: []any{
-		a.claim.Scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.status, response.headers, body,
+		a.claim.Scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.status, response.headers, response.bindBody(),
 		string(result), state, s.recovers, s.legacy, s.ttl.Seconds(), a.schema,
 	}}
 }

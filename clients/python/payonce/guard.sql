@@ -1172,7 +1172,7 @@ BEGIN
                    'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'once',
                    'close_request', 'record_commit', 'extend_request', 'renew_request', 'hold_request',
                    'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
-                   'enter_request', 'store_request', 'record_claim', 'pin_claim',
+                   'enter_request', 'store_request', 'record_claim', 'pin_claim', 'complete_request',
                    'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
                    'version', 'require_version', 'check_installation', 'stats', 'count_doubts', 'sqlstates',
                    'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference']),
@@ -3597,7 +3597,7 @@ DECLARE
     v_match   jsonb := guard.read_note(coalesce(p_match, '{}'), 'p_match');
     v_now     timestamptz := clock_timestamp();
     v_schema  text;
-    v_skipped int;
+    v_skipped text[] := '{}';
     v_scope   text;
     v_key     text;
     v_seen    guard.idempotency_keys;
@@ -3607,7 +3607,6 @@ BEGIN
     -- Keys that were claimed without a schema are a second range of the index. The two ranges take turns at random, so
     -- that a backlog in one cannot block the other.
     FOREACH v_schema IN ARRAY CASE WHEN random() < 0.5 THEN ARRAY[p_schema, NULL] ELSE ARRAY[NULL, p_schema] END LOOP
-        v_skipped := 0;
         LOOP
             SELECT k.scope, k.key, k.fence, k.due_at, k.lease_until
               INTO v_scope, v_key, v_seen.fence, v_seen.due_at, v_seen.lease_until
@@ -3617,8 +3616,9 @@ BEGIN
              WHERE k.note IS NOT NULL AND k.due_at <= v_now AND k.note @> v_match
                AND (k.app_schema COLLATE "C" = v_schema OR v_schema IS NULL AND k.app_schema IS NULL)
                AND (k.completed_at IS NOT NULL OR greatest(k.lease_until, r.lease_until) <= v_now)
+               AND length(k.scope)::text || ':' || k.scope || k.key <> ALL (v_skipped)
              ORDER BY k.app_schema COLLATE "C", k.due_at
-             LIMIT 1 OFFSET v_skipped;
+             LIMIT 1;
             EXIT WHEN NOT FOUND;
 
             SELECT * INTO v_row
@@ -3626,7 +3626,8 @@ BEGIN
              WHERE k.scope = v_scope AND k.key = v_key
                FOR NO KEY UPDATE SKIP LOCKED;
             IF NOT FOUND THEN
-                v_skipped := v_skipped + 1;
+                -- Counting skipped keys would not do: each one leaves the range as soon as its reconciler commits.
+                v_skipped := v_skipped || (length(v_scope)::text || ':' || v_scope || v_key);
             ELSIF v_row.note IS NOT NULL
                 AND (v_row.fence, v_row.due_at, v_row.lease_until) = (v_seen.fence, v_seen.due_at, v_seen.lease_until)
             THEN
@@ -4025,29 +4026,15 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_now     timestamptz := clock_timestamp();
     v_fence   bigint := p_fence::bigint;
     v_headers jsonb := p_headers::jsonb;
     v_result  guard.result;
 BEGIN
-    -- A fast path for the usual case, in which the lease holder reports a success. It writes the
-    -- same row as end_request.
     IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 306 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND p_transaction IN ('committing', 'none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
-        AND current_setting('transaction_isolation') = 'read committed'
+        AND p_transaction IN ('committing', 'none', 'open')
     THEN
-        UPDATE guard.idempotency_keys AS k
-           SET response_status = p_status,
-               response_headers = v_headers,
-               response_body = p_body,
-               completed_at = v_now,
-               note = CASE WHEN k.created_at <> k.locked_at THEN k.note END, -- see drop_note
-               expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.fence = v_fence
-           AND k.completed_at IS NULL;
-        IF FOUND THEN
-            outcome := 'completed';
+        outcome := guard.complete_request(p_scope, p_key, v_fence, p_status, v_headers, p_body, false);
+        IF outcome = 'completed' THEN
             status := 0;
             headers := '{}';
             RETURN;
@@ -4154,6 +4141,65 @@ COMMENT ON FUNCTION guard.close_requests(text[], text[], text[], int[], text[], 
 element per request, and member is the position of a request in them, from 1. A request gets no row if its key is locked,
 its fencing token is stale, its arguments are invalid, or the table is distributed: call close_request for it after this
 transaction has ended. A fencing token that is no bigint, or headers that are no jsonb, raise an error for the whole batch.';
+
+-- PostgreSQL's work for a call grows with its arguments and results, so a success has this short call of its own.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.complete_request(
+    p_scope      text,
+    p_key        text,
+    p_fence      bigint,
+    p_status     int,
+    p_headers    jsonb,
+    p_body       bytea,
+    p_committing boolean DEFAULT false
+)
+RETURNS text
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now    timestamptz := clock_timestamp();
+    v_result guard.result;
+BEGIN
+    -- A fast path for the lease holder. It writes the same row as end_request.
+    IF p_status BETWEEN 100 AND 599 AND p_body IS NOT NULL AND jsonb_typeof(p_headers) = 'object'
+        AND current_setting('transaction_isolation') = 'read committed'
+    THEN
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = p_headers,
+               response_body = p_body,
+               completed_at = v_now,
+               note = CASE WHEN k.created_at <> k.locked_at THEN k.note END, -- see drop_note
+               expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL;
+        IF FOUND THEN
+            RETURN 'completed';
+        END IF;
+    END IF;
+
+    v_result := guard.end_request(
+        p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => false, p_target => NULL,
+        p_request_hash => NULL, p_status => p_status, p_headers => p_headers, p_body => p_body,
+        p_result => 'success', p_transaction => 'open', p_recovers => false, p_store_408 => false, p_ttl => NULL);
+    IF p_committing AND v_result.outcome <> 'completed' THEN
+        RAISE EXCEPTION 'the response was not stored, so this transaction must not commit' USING ERRCODE = 'IK019';
+    END IF;
+    RETURN v_result.outcome;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.complete_request IS
+'The short form of close_request for a success. It is safe to repeat, and returns one of:
+  completed  This attempt''s response is stored.
+  conflict   The attempt has lost its claim. Roll back the handler''s transaction, if any, and call close_request.
+With p_committing, it raises IK019 instead of returning conflict, so COMMIT can be sent without waiting for the result.
+Raises the errors of complete.';
 
 -- Locks: the same as extend.
 CREATE OR REPLACE FUNCTION guard.extend_request(p_scope text, p_key text, p_fence text, p_lease_seconds double precision, OUT ok boolean)
@@ -4916,7 +4962,7 @@ COMMENT ON FUNCTION guard.downstream_key(text, text, text, bytea) IS
 'Internal: a version 8 UUID that is the same for every attempt at one request.';
 
 -- Decides what happens to a key after its handler has run: the response is stored, the key is released, or the key is
--- left in doubt. close_request and store_request store a success in their own fast paths, and use this function for
+-- left in doubt. complete_request and store_request store a success in their own fast paths, and use this function for
 -- everything else.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
@@ -5095,7 +5141,8 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_until timestamptz;
+    v_until  timestamptz;
+    v_detail text;
 BEGIN
     IF p_fence IS NULL THEN
         RETURN NULL;
@@ -5114,6 +5161,12 @@ BEGIN
             WHEN SQLSTATE 'IK019' THEN
                 RETURN NULL;
             WHEN serialization_failure THEN
+                -- SERIALIZABLE also fails an insert because of what other transactions have read, which says nothing
+                -- about a renewal. Only that error has a detail.
+                GET STACKED DIAGNOSTICS v_detail = PG_EXCEPTION_DETAIL;
+                IF v_detail <> '' THEN
+                    RAISE;
+                END IF;
                 RETURN clock_timestamp() + interval '1 second';
         END;
     END IF;
@@ -5577,6 +5630,7 @@ DECLARE
         'guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision, text)',
         'guard.close_requests(text[], text[], text[], int[], text[], bytea[])',
         'guard.complete(text, text, bigint, int, jsonb, bytea)',
+        'guard.complete_request(text, text, bigint, int, jsonb, bytea, boolean)',
         'guard.count_doubts()',
         'guard.cron_place()',
         'guard.detect_loss()',

@@ -19,7 +19,7 @@ type entry int
 const (
 	// viaCore is claim and complete.
 	viaCore entry = iota
-	// viaRequest is open_request and close_request.
+	// viaRequest is open_request, and complete_request followed by close_request if the claim is lost.
 	viaRequest
 	// viaSet is open_requests and close_requests.
 	viaSet
@@ -59,11 +59,14 @@ type requestDB struct {
 	via entry
 }
 
+// QueryRow passes p_transaction = 'open' instead of 'none'. With 'none', close_request may claim the key again for a
+// completion that arrives too late. That creates a fencing token that the model would never see.
+func (r requestDB) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	return r.DB.QueryRow(ctx, strings.Replace(sql, "'none'", "'open'", 1), args...)
+}
+
 // QueryRowInSet implements guard.SetQuerier.
 func (r requestDB) QueryRowInSet(ctx context.Context, set *postgres.SetStatement, sql string, args ...any) pgx.Row {
-	// Pass p_transaction = 'open' instead of 'none'. With 'none', close_request may claim the key again for a
-	// completion that arrives too late. That creates a fencing token that the model would never see.
-	sql = strings.Replace(sql, "'none'", "'open'", 1)
 	if r.via == viaRequest {
 		return r.QueryRow(ctx, sql, args...)
 	}

@@ -93,7 +93,7 @@ func seededBugs() []seededBug {
 		{"claim does not compare the path", "claim_key", requestEquals, "v_row.request_hash = p_request_hash", byAll},
 		{"the fence starts at 1 after a release", "claim_key", newFence, "1", byAll},
 		{"a takeover keeps the fence", "take_over", "fence = k.fence + 1", "fence = k.fence", byAll},
-		{"close_request ignores the fence", "close_request", "AND k.fence = v_fence", "", bySchedule},
+		{"complete_request ignores the fence", "complete_request", "AND k.fence = p_fence", "", bySchedule},
 		{"close_requests ignores the fence", "close_requests", "AND o.fence = m.fence", "", byRace},
 		{"close_requests overwrites a response", "close_requests", "AND o.completed_at IS NULL", "", bySchedule},
 		{"open_requests claims a duplicate twice", "open_requests", "array_remove(v_inserted, v_name)", "v_inserted", byRace},

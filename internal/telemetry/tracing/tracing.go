@@ -6,6 +6,7 @@
 package tracing
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -169,10 +170,16 @@ func (t *Tracing) Tracer() trace.Tracer {
 
 var called = regexp.MustCompile(`\b(?:guard|payments)\.[a-z_]+`)
 
+// spanNames keeps the names under which dashboards know a request's two calls.
+var spanNames = map[string]string{
+	"guard.open_request_with_note": "guard.open_request",
+	"guard.complete_request":       "guard.close_request",
+}
+
 // statementName is the payonce function that a statement calls, or else its first word.
 func statementName(sql string) string {
 	if name := called.FindString(sql); name != "" {
-		return strings.TrimSuffix(name, "_with_note") // Dashboards know the claim as guard.open_request.
+		return cmp.Or(spanNames[name], name)
 	}
 	return otelpgx.SQLOperationName(context.Background(), sql)
 }

@@ -27,29 +27,15 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_now     timestamptz := clock_timestamp();
     v_fence   bigint := p_fence::bigint;
     v_headers jsonb := p_headers::jsonb;
     v_result  guard.result;
 BEGIN
-    -- A fast path for the usual case, in which the lease holder reports a success. It writes the
-    -- same row as end_request.
     IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 306 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND p_transaction IN ('committing', 'none', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object'
-        AND current_setting('transaction_isolation') = 'read committed'
+        AND p_transaction IN ('committing', 'none', 'open')
     THEN
-        UPDATE guard.idempotency_keys AS k
-           SET response_status = p_status,
-               response_headers = v_headers,
-               response_body = p_body,
-               completed_at = v_now,
-               note = CASE WHEN k.created_at <> k.locked_at THEN k.note END, -- see drop_note
-               expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.fence = v_fence
-           AND k.completed_at IS NULL;
-        IF FOUND THEN
-            outcome := 'completed';
+        outcome := guard.complete_request(p_scope, p_key, v_fence, p_status, v_headers, p_body, false);
+        IF outcome = 'completed' THEN
             status := 0;
             headers := '{}';
             RETURN;

@@ -1,5 +1,5 @@
 -- Decides what happens to a key after its handler has run: the response is stored, the key is released, or the key is
--- left in doubt. close_request and store_request store a success in their own fast paths, and use this function for
+-- left in doubt. complete_request and store_request store a success in their own fast paths, and use this function for
 -- everything else.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(

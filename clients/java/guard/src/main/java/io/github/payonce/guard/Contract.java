@@ -12,6 +12,7 @@ public final class Contract {
     static final String CLAIM_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(16), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''), ?)";
     static final String CLOSE_HERE = "SELECT * FROM (SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) OFFSET 0) AS closed";
     static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
+    static final String COMPLETE = "SELECT guard.complete_request(?, ?, ?::text::bigint, ?, ?::text::jsonb, ?, ?) AS outcome";
     static final String CURRENT_SCHEMA = "SELECT coalesce(pg_catalog.current_schema()::text, '') AS name";
     static final String ENTER = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?)";
     static final String ENTER_IN_SCHEMA = "SELECT * FROM guard.enter_request(?, ?, ?, ?, ?, ?, ?, ?)";

@@ -246,14 +246,23 @@ final class DatabaseAttempt extends Attempt {
             guard.query(connection, unseal);
             return Row.withOutcome("completed");
         }
-        return transaction.allowsCommitStatement()
-            ? guard.query(connection, unseal + chooseStoreStatement() + "; COMMIT", listStoreArguments(ending, "committing"))
-            : guard.query(connection, unseal + chooseStoreStatement(), listStoreArguments(ending, "open"));
+        boolean isCommitting = transaction.allowsCommitStatement();
+        String commit = isCommitting ? "; COMMIT" : "";
+        return lock == null
+            ? guard.query(connection, unseal + Contract.COMPLETE + commit, listSuccessArguments(ending, isCommitting))
+            : guard.query(connection, unseal + Contract.STORE + commit,
+                lock.listStoreArguments(ending, isCommitting ? "committing" : "open"));
     }
 
     /** Records a response without committing the handler's writes. If possible, it uses the pool or the connection that made the claim. */
     private Row storeAlone(Ending ending) throws SQLException {
         noteUse();
+        if (transaction == null && !claim.lost && ending.mayCommit()) {
+            Row row = guard.call(Guard.CLOSE_TIMEOUT_MS, Contract.COMPLETE, listSuccessArguments(ending, false));
+            if (row.outcome().equals("completed")) {
+                return row;
+            }
+        }
         Object[] arguments = listStoreArguments(ending, claim.lost || transaction != null && !isUnused() ? "ended" : "none");
         try {
             if (claimedHere) {
@@ -280,6 +289,11 @@ final class DatabaseAttempt extends Attempt {
             return Contract.CLOSE_REQUEST;
         }
         return lock == null ? Contract.CLOSE_HERE : Contract.STORE;
+    }
+
+    private Object[] listSuccessArguments(Ending ending, boolean isCommitting) {
+        return new Object[] {
+            id.scope(), id.key(), claimed.text("fence"), ending.status(), ending.headers(), ending.body(), isCommitting};
     }
 
     private Object[] listStoreArguments(Ending ending, String state) {
