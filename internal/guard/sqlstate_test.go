@@ -59,7 +59,8 @@ var (
 func raisedIn(text string) []string {
 	var codes []string
 	for _, statement := range raise.FindAllString(text, -1) {
-		if strings.HasPrefix(statement, "RAISE NOTICE") || strings.HasPrefix(statement, "RAISE WARNING") {
+		// A bare RAISE passes on the error that was caught, with its code.
+		if statement == "RAISE;" || strings.HasPrefix(statement, "RAISE NOTICE") || strings.HasPrefix(statement, "RAISE WARNING") {
 			continue
 		}
 		if code := errcode.FindStringSubmatch(statement); code != nil {
@@ -78,5 +79,6 @@ func TestRaisedIn(t *testing.T) {
 		RAISE EXCEPTION 'a; ''b'' ERRCODE' USING ERRCODE = 'IK001';
 		RAISE EXCEPTION 'b';
 		RAISE NOTICE 'no error';
+		RAISE;
 		RAISE EXCEPTION 'c %', d USING HINT = format('e;'), ERRCODE = 'insufficient_privilege';`))
 }
