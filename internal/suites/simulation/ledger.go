@@ -116,9 +116,11 @@ func (w *world) readLedger() {
 		}
 		t := w.trades[n]
 		entries, ended := current.Entries[len(t.Entries):], t.Payable && !current.Payable
-		if current.Processing && !t.Processing && t.debit != nil { // a card payment that takes time to process
-			t.debiting, t.submittedAt = true, clock.Now()
-			w.noteDebit(t)
+		if current.Processing && !t.Processing {
+			w.noteDebit(t)      // The reconciler may have opened the trade that this request confirms.
+			if t.debit != nil { // a card payment that takes time to process
+				t.debiting, t.submittedAt = true, clock.Now()
+			}
 		}
 		t.Trade = current
 		if ended || len(entries) > 0 {
