@@ -191,6 +191,15 @@ class ReconcileTest(DoubtCase):
             counts = self.guard.reconcile_sync(self.sessions(), lambda doubt: None, settle)
         self.assertEqual((counts, count_writes(self.key), len(logs.output)), (Reconciled(paid=1, failed=5), 1, 5))
 
+    def test_setup_error_of_one_key_blocks_no_other(self) -> None:
+        for _ in range(3):
+            self.leave_doubt()
+        error = payonce.SetupError("this tenant's database lacks the guard")
+        look_up, settle = Mock(side_effect=[error, None, None]), Mock(side_effect=[error, Paid({})])
+        with self.assertLogs("payonce", "ERROR") as logs:
+            counts = self.guard.reconcile_sync(self.sessions, look_up, settle)
+        self.assertEqual((counts, len(logs.output)), (Reconciled(paid=1, failed=2), 2))
+
     def test_match_and_limit(self) -> None:
         for kind in "aaab":
             self.leave_doubt(note={"kind": kind, "order": 7})

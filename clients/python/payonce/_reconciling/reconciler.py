@@ -75,8 +75,6 @@ class Reconciler:
                 found = await resolve(look_up(doubt))
                 return await self._settle(database, doubt, ticket, lambda tx, locked: settle(tx, locked, found))
             except Exception as error:
-                if isinstance(error, SetupError):
-                    raise
                 # SQLAlchemy's wrapper quotes the parameters, which include the response.
                 cause = getattr(error, "orig", None) or error
                 log.error("could not reconcile key=%r downstream_key=%s", doubt.key, doubt.downstream_key, exc_info=cause)
