@@ -8,6 +8,7 @@
 
 const { createHash } = require('node:crypto')
 const { types } = require('pg')
+const { createBatchQuery, hasProtocol } = require('./private')
 
 /**
  * Names a prepared statement after a hash of its text, because guards with different schemas may share a pool.
@@ -25,22 +26,20 @@ const encodeValue = (value) => value === null || Buffer.isBuffer(value) ? value 
  */
 const hasObject = ({ values = [] }) => values.some((value) => typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
 
-/** @param {any} wire The connection that pg passes to a custom query. @param {Step[]} steps @param {Prepared | undefined} prepared */
-function writeSteps (wire, steps, prepared) {
-  wire.stream.cork?.()
-  for (const step of steps) {
-    const name = prepared ? step.name : ''
-    const isNew = !name || !prepared?.has(name)
-    if (isNew) {
-      if (name) wire.close({ type: 'S', name }) // close first: an earlier batch may have prepared this name and then failed
-      wire.parse({ name, text: step.text })
-    }
-    wire.bind({ statement: name, values: step.values?.map(encodeValue) })
-    if (step.values && isNew) wire.describe({ type: 'P' })
-    wire.execute()
+/** @param {Step} step @param {Prepared | undefined} prepared */
+function encodeStep ({ name, text, values }, prepared) {
+  const isKnown = name && prepared?.has(name)
+  return { name: prepared ? name : '', text: isKnown ? undefined : text, values: values?.map(encodeValue) }
+}
+
+/** @type {(columns: Columns, fields: (string | null)[]) => Record<string, unknown>} */
+function decodeRow (columns, fields) {
+  /** @type {Record<string, unknown>} */
+  const row = {}
+  for (const [i, { name, dataTypeID }] of columns.entries()) {
+    row[name] = fields[i] === null ? null : types.getTypeParser(dataTypeID)(fields[i])
   }
-  wire.sync()
-  wire.stream.uncork?.()
+  return row
 }
 
 /** @param {PoolClient} client @param {Step[]} steps */
@@ -55,30 +54,16 @@ async function sendInTurn (client, steps) {
  * @type {(client: PoolClient, steps: Step[], prepared?: Prepared) => Promise<any>}
  */
 function sendBatch (client, steps, prepared) {
-  const Query = Reflect.get(client.constructor, 'Query')
-  if (!client.connection || !Query || steps.some(hasObject)) return sendInTurn(client, steps) // pg-native does not expose the protocol
+  if (!hasProtocol(client) || steps.some(hasObject)) return sendInTurn(client, steps)
   return new Promise((resolve, reject) => {
     let columns = prepared?.get(steps.find(({ values }) => values)?.name ?? '') ?? []
     /** @type {Record<string, unknown> | undefined} */
     let row
-    // Use pg's Query class, because pg's pipeline mode accepts no other. Assign the methods to the instance instead of subclassing, so
-    // that they survive if a wrapper makes a shallow copy of the query.
-    const query = Object.assign(new Query(steps.map(({ text }) => text).join('; ')), {
-      name: '',
-      submit: (/** @type {unknown} */ wire) => writeSteps(wire, steps, prepared),
-      handleRowDescription: (/** @type {any} */ { fields }) => { columns = fields },
-      handleDataRow (/** @type {{ fields: (string | null)[] }} */ { fields }) {
-        row = {}
-        for (const [i, { name, dataTypeID }] of columns.entries()) row[name] = fields[i] === null ? null : types.getTypeParser(dataTypeID)(fields[i])
-      },
-      handleCommandComplete () {},
-      /** @this {any} */
-      handleError (/** @type {unknown} */ error) { this.callback(error) },
-      /** @this {any} */
-      handleReadyForQuery () {
-        for (const { name, values } of steps) prepared?.set(name, values ? columns : [])
-        this.callback(null, { rows: [], fields: [] })
-      }
+    const query = createBatchQuery(client, steps.map(({ text }) => text).join('; '), {
+      encode: () => steps.map((step) => encodeStep(step, prepared)),
+      onColumns (found) { columns = found },
+      onRow (fields) { row = decodeRow(columns, fields) },
+      onSuccess () { for (const { name, values } of steps) prepared?.set(name, values ? columns : []) }
     })
     // Pass a callback, because tracing libraries wrap it to find out when the query has ended.
     client.query(query, (/** @type {unknown} */ error) => error ? reject(error) : resolve(row))

@@ -16,6 +16,7 @@
 const { setTimeout: sleep } = require('node:timers/promises')
 const { sendBatch } = require('./batch')
 const contract = require('./contract.json')
+const { readProcessId, watchStatus } = require('./private')
 
 const CLAIM_TIMEOUT = 2000
 const FINISH_TIMEOUT = 10000
@@ -51,7 +52,10 @@ const withDeadline = (work, deadline, describe = describeTimeout) => new Promise
 
 const describeTimeout = () => new Error('the database did not respond in time')
 
-/** @type {WeakMap<PoolClient, { prepared?: Prepared, status?: string }>} The state of each client. `prepared` is unset behind a pooler. */
+/**
+ * The state of each client. `prepared` is unset behind a pooler.
+ * @type {WeakMap<PoolClient, { prepared?: Prepared, readStatus: () => string | undefined }>}
+ */
 const clients = new WeakMap()
 
 class Connection {
@@ -83,10 +87,8 @@ class Connection {
    */
   async detectPooler (deadline) {
     const { pid } = await this.run([FIND_BACKEND], deadline)
-    /** @type {{ prepared?: Prepared, status?: string }} */
-    const state = { prepared: Number(pid) === Reflect.get(this.client, 'processID') ? new Map() : undefined }
-    clients.set(this.client, state)
-    if (!Reflect.get(this.client, 'getTransactionStatus')) this.client.connection?.on('readyForQuery', ({ status }) => { state.status = status }) // older pg
+    const prepared = Number(pid) === readProcessId(this.client) ? new Map() : undefined
+    clients.set(this.client, { prepared, readStatus: watchStatus(this.client) })
   }
 
   /**
@@ -95,7 +97,7 @@ class Connection {
    * @param {number} deadline
    */
   async hasTransaction (deadline) {
-    if ((Reflect.get(this.client, 'getTransactionStatus')?.call(this.client) ?? clients.get(this.client)?.status) === 'I') return false
+    if (clients.get(this.client)?.readStatus() === 'I') return false
     return this.#watch(this.client.query(FIND_TRANSACTION), deadline).then(({ rows }) => rows[0].found === true, (error) => {
       if (error.code !== ABORTED) throw error
       return true

@@ -8,6 +8,7 @@
 
 const { withConnection } = require('./connection')
 const { OwnPool, namesDatabase } = require('./pool')
+const { readClientSettings } = require('./private')
 
 /** @type {WeakMap<Source, Source>} */
 const spares = new WeakMap()
@@ -20,7 +21,7 @@ const spares = new WeakMap()
 function findSpare ({ readSettings }, source, claimedOn, timeout) {
   const spare = spares.get(source) ?? new OwnPool({ max: 1, idleTimeoutMillis: 1 }, timeout, async () => {
     const settings = await readSettings?.()
-    return settings && namesDatabase(settings) ? settings : Reflect.get(claimedOn, 'connectionParameters')
+    return settings && namesDatabase(settings) ? settings : readClientSettings(claimedOn)
   })
   spares.set(source, spare)
   return spare

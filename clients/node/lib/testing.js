@@ -8,8 +8,7 @@ const { findLayer, findOtherDatabase } = require('./layers')
 const { isFixture } = require('./layers/fixture')
 const { isPool } = require('./layers/pg')
 const { joinPortably } = require('./layers/portable')
-const { findProvider } = require('./layers/private')
-const { isDataSource } = require('./layers/typeorm')
+const { findProvider, findTypeOrmPool, isDataSource } = require('./private')
 const { bindReference } = require('./note')
 const { reset } = require('./reset')
 const { testing } = require('./setup')
@@ -39,7 +38,7 @@ const createClaim = (values) => /** @type {any} */ ({
  * @type {(client: any) => boolean}
  */
 function isConnectable (client) {
-  if (isDataSource(client)) return client.isInitialized && (client.options.type !== 'postgres' || isPool(client.driver.master))
+  if (isDataSource(client)) return client.isInitialized && (client.options.type !== 'postgres' || isPool(findTypeOrmPool(client)))
   return typeof findProvider(client) === 'string' || typeof client?.client?.driverName === 'string' || [client, client?.$client].some(isPool) || isFixture(client)
 }
 

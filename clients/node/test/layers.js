@@ -6,7 +6,7 @@ const { sql } = require('drizzle-orm')
 const { drizzle } = require('drizzle-orm/node-postgres')
 const { PrismaClient } = require('generated/client')
 const { Pool } = require('pg')
-const { findBase } = require('../lib/layers/private')
+const { findBase } = require('../lib/private')
 const { isInHandler } = require('../lib/transaction')
 const { connectionString } = require('./support')
 

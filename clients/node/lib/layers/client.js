@@ -6,6 +6,7 @@
 /** @import { PgSession } from './session' */
 
 const { AsyncResource } = require('node:async_hooks')
+const { failStream, readStreamText } = require('../private')
 
 const BEGIN = /^\s*(?:begin(?:\s+(?:work|transaction))?|start\s+transaction)\b([\w\s,]*);?\s*$/i
 const END = /^\s*(?:(commit|end)|rollback|abort)(?:\s+(?:work|transaction))?\s*;?\s*$/i
@@ -54,8 +55,8 @@ class JoinedClient {
    */
   #stream (submittable, rest) {
     const args = rest.map((argument) => typeof argument === 'function' ? AsyncResource.bind(argument) : argument)
-    this.#submit(submittable.text ?? submittable.cursor?.text, async (client) => { Reflect.apply(client.query, client, [submittable, ...args]) })
-      .catch((error) => submittable.handleError(error, { sync () {}, close () {}, flush () {}, once () {}, removeListener () {} }))
+    this.#submit(readStreamText(submittable), async (client) => { Reflect.apply(client.query, client, [submittable, ...args]) })
+      .catch((error) => failStream(submittable, error))
     return submittable
   }
 

@@ -7,7 +7,7 @@
 const { EventEmitter } = require('node:events')
 const { Transaction } = require('../transaction')
 const { createLayer } = require('./pg')
-const { findProvider, isPrismaTransaction, readAdapter } = require('./private')
+const { findDrizzleClient, findProvider, isPrismaTransaction, readAdapter, readClientSettings } = require('../private')
 const { isUnderTest } = require('./session')
 
 /** Makes one of Prisma's interactive transactions look like a pg client. */
@@ -34,8 +34,8 @@ class PrismaConnection extends EventEmitter {
 function findConnection (value) {
   if (value?.isTransaction === true && value.client?.driverName === 'pg') return () => value.client.acquireConnection()
   if (isPrismaTransaction(value) && findProvider(value) === 'postgresql') return async () => new PrismaConnection(value)
-  const client = value?.session?.client ?? value // Drizzle's transaction, or its database on one client
-  return typeof client?.connectionParameters?.port === 'number' ? async () => client : undefined
+  const client = findDrizzleClient(value) ?? value
+  return typeof readClientSettings(client)?.port === 'number' ? async () => client : undefined
 }
 
 /** @type {(value: unknown) => boolean} */

@@ -12,8 +12,8 @@ const { isFixture, isSingleConnection, joinFixture } = require('./fixture')
 const { joinKnex } = require('./knex')
 const { createLayer, isPool, joinDrizzle, joinPool } = require('./pg')
 const { joinPrisma } = require('./prisma')
-const { findBase, findProvider, readAdapter } = require('./private')
-const { findMaster, isDataSource, joinTypeOrm } = require('./typeorm')
+const { findBase, findProvider, isDataSource, readAdapter } = require('../private')
+const { findMaster, joinTypeOrm } = require('./typeorm')
 
 const SUPPORTED = "a pg.Pool, a client of Prisma 6 or 7, TypeORM's DataSource, or Knex or Drizzle (with $client) on a pool of pg"
 // Matches the URLs of other databases. They must be rejected here, because pg ignores a URL's scheme and would try to connect.

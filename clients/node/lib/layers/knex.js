@@ -6,7 +6,7 @@
 const { findContext, markTransactions, outsideTransaction } = require('../transaction')
 const { borrowClient, lendClient } = require('./client')
 const { createLayer } = require('./pg')
-const { markDisposed } = require('./private')
+const { markDisposed } = require('../private')
 
 /** @type {WeakMap<object, Source>} */
 const sources = new WeakMap()

@@ -1,6 +1,7 @@
 'use strict'
 // Runs the SQL of once() and claim.hold() in a transaction that the application has opened.
 
+const { findDrizzleClient } = require('../private')
 const { describeValue } = require('./index')
 
 // Fails unless a transaction is open, because PostgreSQL allows SAVEPOINT only inside a transaction. Without this check, a call outside a
@@ -12,7 +13,7 @@ function findRunner (tx) {
   if (typeof tx?.$queryRawUnsafe === 'function') return (text, values) => text === PROBE ? tx.$executeRawUnsafe(text) : tx.$queryRawUnsafe(text, ...values)
   if (typeof tx?.raw === 'function') return (text, values) => tx.raw(text.replace(/\$\d+/g, '?'), values)
   // On a Drizzle transaction, `query` is an object and not a function.
-  const client = typeof tx?.query === 'function' ? tx : tx?.session?.client
+  const client = typeof tx?.query === 'function' ? tx : findDrizzleClient(tx)
   // Reject Sequelize, which is recognized by getQueryInterface. Its query() takes options instead of values, and would not run in the
   // caller's transaction.
   if (typeof client?.query === 'function' && !client.getQueryInterface) return (text, values) => client.query(text, values)

@@ -6,8 +6,7 @@
 
 const { Transaction, findContext } = require('../transaction')
 const { PrismaSession, joinEngine } = require('./prisma/engine')
-const { findProvider } = require('./private')
-const { isDataSource } = require('./typeorm')
+const { findProvider, isDataSource } = require('../private')
 
 const ROLLBACK = new Error('rollback')
 

@@ -7,39 +7,25 @@
 
 const { nameStatement } = require('../batch')
 const { hasIdleClient, isPoolFull } = require('../connection')
+const { createManager, findTypeOrmPool, redirectReplicas } = require('../private')
 const { Transaction, findContext, markTransactions, outsideTransaction } = require('../transaction')
 const { lendClient } = require('./client')
 const { createLayer, interceptPool, isPool } = require('./pg')
 const { PgSession } = require('./session')
 
-/** @type {WeakSet<object>} */
-const drivers = new WeakSet()
 /** @type {WeakMap<PoolClient, any>} The query runner through which the guard has borrowed a connection. */
 const runners = new WeakMap()
-
-/** @type {(value: any) => boolean} */
-const isDataSource = (value) => value?.['@instanceof'] === Symbol.for('DataSource')
 
 /**
  * Returns the pool of the primary database. Do not cache it: the pool exists only after the DataSource is initialized, which may
  * happen after the routes are defined.
  * @type {(dataSource: any) => Pool}
  */
-function findMaster ({ driver }) {
-  if (!driver.master) throw new Error("TypeORM's DataSource is not initialized")
-  if (!isPool(driver.master)) throw new TypeError("TypeORM's DataSource does not use a pg.Pool")
-  return driver.master
-}
-
-/**
- * Sends a guarded handler's reads to the primary, because a replica would not have the rows that the request has written.
- * @param {any} driver
- */
-function interceptReplicas (driver) {
-  if (drivers.has(driver)) return
-  drivers.add(driver)
-  const { obtainSlaveConnection } = driver
-  driver.obtainSlaveConnection = () => driver.master && findContext(driver.master) ? driver.obtainMasterConnection() : obtainSlaveConnection.call(driver)
+function findMaster (dataSource) {
+  const pool = findTypeOrmPool(dataSource)
+  if (!pool) throw new Error("TypeORM's DataSource is not initialized")
+  if (!isPool(pool)) throw new TypeError("TypeORM's DataSource does not use a pg.Pool")
+  return pool
 }
 
 /** @type {(dataSource: any, runner: any) => boolean} */
@@ -65,25 +51,14 @@ const describeDataSource = (dataSource) => ({
     runner.release()
   },
   isShared: (client) => belongsToTest(dataSource, runners.get(client)),
-  isFull: () => isPool(dataSource.driver.master) && isPoolFull(dataSource.driver.master),
-  hasIdle: () => !dataSource.manager.queryRunner && hasIdleClient(dataSource.driver.master),
-  isClosed: () => !dataSource.driver.master
+  isFull: () => isPool(findTypeOrmPool(dataSource)) && isPoolFull(findMaster(dataSource)),
+  hasIdle: () => !dataSource.manager.queryRunner && hasIdleClient(findTypeOrmPool(dataSource)),
+  isClosed: () => !findTypeOrmPool(dataSource)
 })
-
-/**
- * Returns an EntityManager that considers itself to be in a transaction, as pessimistic locks require.
- * @type {(dataSource: any, transaction: Transaction) => unknown}
- */
-function createManager (dataSource, transaction) {
-  const runner = dataSource.driver.createQueryRunner('master')
-  const manager = dataSource.createEntityManager(runner)
-  Object.assign(runner, { manager, databaseConnection: lendClient(transaction, true), isTransactionActive: true, transactionDepth: 1 })
-  return manager
-}
 
 /** @type {(dataSource: any) => Layer} */
 function joinTypeOrm (dataSource) {
-  interceptReplicas(dataSource.driver)
+  redirectReplicas(dataSource, findContext) // a replica would not have the rows that the handler has written
   markTransactions(dataSource.manager)
   const source = describeDataSource(dataSource)
   const { isolationLevel } = dataSource.options
@@ -98,10 +73,10 @@ function joinTypeOrm (dataSource) {
       // them. In that case, mark the guard's transaction as used. Otherwise, if the handler failed, the guard would assume that it wrote on
       // another connection, and would leave the key in doubt.
       transaction.used = runners.get(/** @type {any} */ (session).client).isTransactionActive
-      transaction.tx = createManager(dataSource, transaction)
+      transaction.tx = createManager(dataSource, lendClient(transaction, true))
       return transaction
     }
   }
 }
 
-module.exports = { findMaster, isDataSource, joinTypeOrm }
+module.exports = { findMaster, joinTypeOrm }

@@ -40,6 +40,11 @@ def wrap_checkout(transaction: Any, wrapper: Callable[[Callable[[], Any]], Any] 
         transaction._connection_for_bind = lambda *args, **options: wrapper(lambda: connect(*args, **options))
 
 
+def list_translations(translation: Any) -> list[tuple[str | None, str | None]]:
+    """Returns the entries of a schema_translate_map, without the entry _none that SQLAlchemy adds on first use."""
+    return [(name, target) for name, target in translation.items() if name != "_none"]
+
+
 async def open_beside_pool(pool: Any) -> Any:
     """Opens a connection that an asyncpg or async psycopg pool does not count, with its settings and hooks.
 

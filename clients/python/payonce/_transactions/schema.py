@@ -10,6 +10,7 @@ from typing import Any
 
 from .._claims.key import Fetch, Key
 from .._core.errors import SetupError
+from .._core.private import list_translations
 from .._postgres.statements import Row
 
 _PATH_ENTRY = re.compile(r'"((?:[^"]|"")*)"|([^\s,]+)')
@@ -70,6 +71,5 @@ def describe_translation(*sources: Any) -> str:
     for source in sources:
         options = source.get_execution_options() if hasattr(source, "get_execution_options") else getattr(source, "execution_options", {})
         translation = options.get("schema_translate_map", translation)
-    # SQLAlchemy adds the entry _none to the application's map when it first uses it.
-    pairs = sorted((name or "", target or "") for name, target in (translation or {}).items() if name != "_none")
+    pairs = sorted((name or "", target or "") for name, target in list_translations(translation or {}))
     return json.dumps(pairs) if pairs else ""

@@ -11,7 +11,7 @@ const { nameStatement } = require('../../batch')
 const { hasIdleClient, isPoolFull } = require('../../connection')
 const { Transaction, findContext, outsideTransaction } = require('../../transaction')
 const { createLayer } = require('../pg')
-const { findAdapterPool, findAdapterPrototype, findBase, readTransactionOptions } = require('../private')
+const { findAdapterPool, findAdapterPrototype, findBase, readTransactionOptions } = require('../../private')
 const { PgSession } = require('../session')
 const { UNSUPPORTED, attach, describeIsolation, holdTransaction, intercept } = require('./client')
 

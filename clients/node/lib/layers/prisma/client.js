@@ -7,7 +7,7 @@
 
 const { FINISH_TIMEOUT, PoolFullError } = require('../../connection')
 const { findContext, markCall, outsideTransaction } = require('../../transaction')
-const { REQUEST, findBase, findDescriptor, readTransactionOptions } = require('../private')
+const { REQUEST, findBase, findDescriptor, readTransactionOptions } = require('../../private')
 
 const ENDS_TRANSACTION = /^\s*(?:commit|end|abort|rollback(?!\s+(?:work\s+|transaction\s+)?to\b))\b/i
 const READ = /^(?:find|count|aggregate|groupBy)/

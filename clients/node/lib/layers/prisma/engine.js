@@ -8,7 +8,7 @@
 const { FINISH_TIMEOUT, PoolFullError, withDeadline } = require('../../connection')
 const contract = require('../../contract.json')
 const { Transaction } = require('../../transaction')
-const { REQUEST, findBase, readTransactionOptions } = require('../private')
+const { REQUEST, findBase, readTransactionOptions } = require('../../private')
 const { needsSeal } = require('../seal')
 const { attach, describeIsolation, holdTransaction, intercept } = require('./client')
 

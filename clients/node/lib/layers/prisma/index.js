@@ -2,7 +2,7 @@
 // Makes the queries of a Prisma client run in the guard's transaction.
 /** @import { Layer } from '../../transaction' */
 
-const { findBase, isSupportedPrisma, readAdapter, usesPg } = require('../private')
+const { findBase, isSupportedPrisma, readAdapter, usesPg } = require('../../private')
 const { joinAdapter } = require('./adapter')
 const { UNSUPPORTED, intercept } = require('./client')
 const { joinEngine } = require('./engine')

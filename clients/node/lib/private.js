@@ -1,0 +1,180 @@
+'use strict'
+// The private members of Prisma, Knex, Drizzle, TypeORM and pg that the package uses. Check them when one of these
+// libraries has a new major version.
+/** @import { ClientConfig, Pool, PoolClient } from 'pg' */
+/**
+ * A statement as it is sent. It has no text if the connection has already prepared it.
+ * @typedef {{ name: string, text?: string, values?: (Buffer | string | null)[] }} EncodedStep
+ */
+/**
+ * @typedef {{ encode: () => EncodedStep[], onColumns: (columns: import('./batch').Columns) => void,
+ *   onRow: (fields: (string | null)[]) => void, onSuccess: () => void }} Batch
+ */
+
+const TRANSACTION_MARKS = ['scope_context', 'id'].map((name) => Symbol.for(`prisma.client.transaction.${name}`))
+
+/** @type {(prisma: any) => any} The Prisma client without extensions, from which all others inherit. */
+const findBase = (prisma) => prisma._originalClient
+
+/** @type {(value: any) => string | undefined} The kind of a Prisma client's database. */
+const findProvider = (value) => value?._activeProvider
+
+/** @type {(prisma: any) => any} The driver adapter's factory, with its `config`, `options` and `externalPool`. */
+const findAdapter = (prisma) => prisma._engineConfig?.adapter
+
+/** @type {(prisma: any) => { config?: ClientConfig, pool?: unknown, schema?: string }} */
+function readAdapter (prisma) {
+  const { config, externalPool, options } = findAdapter(prisma) ?? {}
+  return { config, pool: externalPool, schema: options?.schema }
+}
+
+/** @type {(prisma: any) => { isolationLevel?: string, timeout: number }} */
+const readTransactionOptions = (prisma) => prisma._engineConfig.transactionOptions ?? {}
+
+/** @type {(base: any) => boolean} */
+const isSupportedPrisma = (base) =>
+  typeof base?._request === 'function' && typeof base._createPrismaPromise === 'function'
+
+/** @type {(value: any) => boolean} */
+const isPrismaTransaction = (value) =>
+  TRANSACTION_MARKS.some((mark) => ['object', 'string'].includes(typeof value?.[mark]))
+
+/** @type {(tx: any) => Promise<any>} What Prisma passes with each call on an interactive transaction. */
+const findDescriptor = (tx) => tx._createPrismaPromise(async (/** @type {unknown} */ found) => found)
+
+/** The method of a Prisma client that every call goes through. */
+const REQUEST = '_request'
+
+/**
+ * Whether the client uses Prisma's JavaScript query engine with a plain `@prisma/adapter-pg`, not a wrapper or a
+ * subclass of it.
+ * @param {any} base
+ */
+function usesPg (base) {
+  const factory = findAdapter(base)
+  return base._engine?.name === 'ClientEngine' && factory?.adapterName === '@prisma/adapter-pg' &&
+    'externalPool' in factory && !Object.hasOwn(factory, 'connect') &&
+    Object.getPrototypeOf(Object.getPrototypeOf(factory)) === Object.prototype
+}
+
+/**
+ * Returns the prototype of a client's connected adapter, whose class Prisma does not export.
+ * @param {any} base
+ */
+async function findAdapterPrototype (base) {
+  const spare = await Object.create(findAdapter(base), { externalPool: { value: null } }).connect()
+  await spare.dispose()
+  return Object.getPrototypeOf(spare)
+}
+
+/** @type {(adapter: any) => Pool} */
+const findAdapterPool = (adapter) => adapter.client
+
+/** @type {(client: any) => any} Keeps Knex from handing a connection out again. */
+const markDisposed = (client) => Object.assign(client, { __knex__disposed: true })
+
+/** @type {(value: any) => any} The pg client or pool behind a Drizzle transaction or database. */
+const findDrizzleClient = (value) => value?.session?.client
+
+/** @type {(value: any) => boolean} */
+const isDataSource = (value) => value?.['@instanceof'] === Symbol.for('DataSource')
+
+/** @type {(dataSource: any) => Pool | undefined} TypeORM's pool for the primary database, once it is initialized. */
+const findTypeOrmPool = (dataSource) => dataSource.driver.master
+
+/** @type {WeakSet<object>} */
+const redirected = new WeakSet()
+
+/**
+ * Makes TypeORM connect to the primary instead of a replica whenever needsPrimary says so.
+ * @type {(dataSource: any, needsPrimary: (pool: Pool) => unknown) => void}
+ */
+function redirectReplicas ({ driver }, needsPrimary) {
+  if (redirected.has(driver)) return
+  redirected.add(driver)
+  const { obtainSlaveConnection } = driver
+  driver.obtainSlaveConnection = () =>
+    driver.master && needsPrimary(driver.master) ? driver.obtainMasterConnection() : obtainSlaveConnection.call(driver)
+}
+
+/**
+ * Returns an EntityManager on a client. It considers itself to be in a transaction, as pessimistic locks require.
+ * @type {(dataSource: any, client: PoolClient) => unknown}
+ */
+function createManager (dataSource, client) {
+  const runner = dataSource.driver.createQueryRunner('master')
+  const manager = dataSource.createEntityManager(runner)
+  Object.assign(runner, { manager, databaseConnection: client, isTransactionActive: true, transactionDepth: 1 })
+  return manager
+}
+
+/** @type {(client: any) => number} The process ID that the server or a pooler gave a pg client. */
+const readProcessId = (client) => client.processID
+
+/** @type {(client: any) => ClientConfig} The settings with which a pg client has connected. */
+const readClientSettings = (client) => client?.connectionParameters
+
+/**
+ * Returns a function that gives a pg client's last transaction status. Older versions of pg do not keep it.
+ * @type {(client: any) => () => string | undefined}
+ */
+function watchStatus (client) {
+  if (client.getTransactionStatus) return () => client.getTransactionStatus()
+  /** @type {string | undefined} */
+  let status
+  client.connection?.on('readyForQuery', (/** @type {{ status: string }} */ message) => { status = message.status })
+  return () => status
+}
+
+/** @type {(submittable: any) => string | undefined} The SQL of a pg cursor or stream. */
+const readStreamText = (submittable) => submittable.text ?? submittable.cursor?.text
+
+/** @type {(submittable: any, error: unknown) => void} Reports an error to a pg cursor or stream that was never sent. */
+const failStream = (submittable, error) =>
+  submittable.handleError(error, { sync () {}, close () {}, flush () {}, once () {}, removeListener () {} })
+
+/** @type {(client: any) => boolean} Whether createBatchQuery works. pg-native does not expose the protocol. */
+const hasProtocol = (client) => Boolean(client.connection && client.constructor.Query)
+
+/** @param {any} wire The connection that pg passes to a custom query. @param {EncodedStep[]} steps */
+function writeSteps (wire, steps) {
+  wire.stream.cork?.()
+  for (const { name, text, values } of steps) {
+    if (text) {
+      if (name) wire.close({ type: 'S', name }) // an earlier batch may have prepared this name and then failed
+      wire.parse({ name, text })
+    }
+    wire.bind({ statement: name, values })
+    if (values && text) wire.describe({ type: 'P' })
+    wire.execute()
+  }
+  wire.sync()
+  wire.stream.uncork?.()
+}
+
+/**
+ * Returns a query that sends several statements. It has pg's Query class, because pg's pipeline mode accepts no other.
+ * The methods are assigned to the instance, so that they survive if a wrapper makes a shallow copy of the query.
+ * @type {(client: any, text: string, batch: Batch) => any}
+ */
+const createBatchQuery = (client, text, batch) => Object.assign(new client.constructor.Query(text), {
+  name: '',
+  submit: (/** @type {unknown} */ wire) => writeSteps(wire, batch.encode()),
+  handleRowDescription: (/** @type {any} */ { fields }) => batch.onColumns(fields),
+  handleDataRow: (/** @type {any} */ { fields }) => batch.onRow(fields),
+  handleCommandComplete () {},
+  /** @this {any} */
+  handleError (/** @type {unknown} */ error) { this.callback(error) },
+  /** @this {any} */
+  handleReadyForQuery () {
+    batch.onSuccess()
+    this.callback(null, { rows: [], fields: [] })
+  }
+})
+
+module.exports = {
+  REQUEST, createBatchQuery, createManager, failStream, findAdapterPool, findAdapterPrototype, findBase, findDescriptor,
+  findDrizzleClient, findProvider, findTypeOrmPool, hasProtocol, isDataSource, isPrismaTransaction, isSupportedPrisma,
+  markDisposed, readAdapter, readClientSettings, readProcessId, readStreamText, readTransactionOptions,
+  redirectReplicas, usesPg, watchStatus
+}
