@@ -51,6 +51,10 @@ const UNUSED = "a handler succeeded without using the route's transaction; if it
 const FAILED_ELSEWHERE = "a handler failed without using the guard's transaction. It may have written elsewhere"
 const NO_TRANSACTION = { query () { throw new Error('claim.tx needs the route option transaction') } }
 
+/** @type {(name: string) => string[]} */
+const addLowerCase = (name) => [name, name.toLowerCase()]
+const STORED_HEADERS = contract.stored_headers.map(addLowerCase)
+
 /** @type {(status: number) => boolean} */
 const isSuccessStatus = (status) => status < 400 && status !== 307 && status !== 308
 
@@ -313,8 +317,8 @@ class Attempt {
     const { store, limit } = this.#settings
     /** @type {Record<string, string>} */
     const stored = {}
-    for (const name of [...contract.stored_headers, ...store]) {
-      if (name.toLowerCase() in headers) stored[name] = headers[name.toLowerCase()]
+    for (const [name, lower] of STORED_HEADERS.concat(store.map(addLowerCase))) {
+      if (lower in headers) stored[name] = headers[lower]
     }
     return [status, JSON.stringify(stored), body && body.length <= limit ? body : null, result]
   }

@@ -54,11 +54,6 @@ class Capture {
       this.#closing = this.#ended && !error
       return this.#closing
     })
-    // An optimization for V8. Each Express response has its own hidden class, which V8 would copy for every property added below. Deleting
-    // and restoring `req` makes V8 store the properties of res in a hash table (dictionary mode), which avoids those copies.
-    const { req } = res
-    Reflect.deleteProperty(res, 'req')
-    res.req = req
     Object.defineProperties(res, {
       headersSent: { configurable: true, get: () => Boolean(this.#head) },
       writableEnded: { configurable: true, get: () => this.#ended }

@@ -115,7 +115,11 @@ function serializeParsedBody (req) {
   if (req.body === undefined || /^multipart\//i.test(req.headers['content-type'] ?? '')) {
     throw new Error('the body has been read and req.body does not hold all of it: put the guard before the upload parser')
   }
-  return Buffer.from(JSON.stringify(req.body, (_, value) => typeof value === 'bigint' ? `${value}n` : value))
+  try {
+    return Buffer.from(JSON.stringify(req.body))
+  } catch { // a replacer is slow, and only a BigInt needs it
+    return Buffer.from(JSON.stringify(req.body, (_, value) => typeof value === 'bigint' ? `${value}n` : value))
+  }
 }
 
 module.exports = { callOption, findKey, readBody, readHeaderKey }

@@ -15,6 +15,7 @@
 const { AsyncResource } = require('node:async_hooks')
 const { Attempt } = require('./attempt')
 const { Capture } = require('./capture')
+const { useDictionaryMode } = require('./dictionary')
 const { hashBody } = require('./fingerprint')
 const { isChooser, joinClient, joinOption } = require('./layers')
 const { serializeNote } = require('./note')
@@ -95,6 +96,8 @@ class Route {
     if (this.#running.has(req)) return this.#running.get(req)?.(handler)
     if (testing.standIn) return this.#handleInTest(testing.standIn, req, res, handler)
     if (!req.headers) throw new TypeError(`the guard was called without an HTTP request. ${STAND_IN_HINT}`)
+    useDictionaryMode(req, 'res')
+    useDictionaryMode(res, 'req')
     const { scope: findScope, optional, limit, fingerprint } = this.#options
     const { key, problem } = await this.#findKey(req)
     if (problem === 'key_missing' && optional) return this.#run(new Attempt(await this.#findSettings(req), null), req, res, handler)
