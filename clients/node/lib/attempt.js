@@ -26,6 +26,8 @@
  * @property {boolean} recovered
  * @property {() => Promise<Row | null>} take Claims the key, or returns what to send instead.
  * @property {(response: Stored, state: string) => Step} bindClose
+ * @property {(response: Stored, state: string) => Step} bindSuccess A shorter call for a success inside the handler's
+ *   transaction, or without one. Unless its outcome is 'completed', the call from bindClose must follow.
  * @property {() => Required<Step>} bindHold
  * @property {() => Promise<void>} [extend]
  * @property {() => Promise<void>} [renew] Used instead of extend if the handler has a transaction.
@@ -297,7 +299,9 @@ class Attempt {
     transaction.ended = true
     const { session } = transaction
     const claim = this.#claim
-    const close = mayCommit ? claim?.bindClose(response, 'committing') : claim?.caller === session ? claim.bindClose(response, this.#state) : undefined
+    const close = mayCommit
+      ? claim?.bindSuccess(response, 'committing')
+      : claim?.caller === session ? claim.bindClose(response, this.#state) : undefined
     return session.end(mayCommit, close).then((row) => !claim && mayCommit ? describeOutcome('completed') : row, this.#reportFailure)
   }
 
@@ -305,6 +309,10 @@ class Attempt {
   async #store (response, state, succeeded) {
     if (!this.#claim) return describeOutcome(succeeded && this.#session ? 'failed' : 'released')
     try {
+      if (succeeded && state === 'none' && !this.#session) {
+        const row = await this.#claim.caller.call(this.#claim.bindSuccess(response, state), FINISH_TIMEOUT)
+        if (row.outcome === 'completed') return row
+      }
       return await this.#claim.caller.call(this.#claim.bindClose(response, state), FINISH_TIMEOUT)
     } catch (error) {
       console.error('payonce: could not record a response; its idempotency key may be in doubt:', String(error))

@@ -40,3 +40,16 @@ test('hold throws after another attempt has taken the key over', async (t) => {
     await client.query('BEGIN').then(() => hold(client)).finally(() => client.query('ROLLBACK'))
   }), LeaseLostError)
 })
+
+test("a success that comes after a takeover gets the other attempt's result", async (t) => {
+  captureLog(t)
+  for (const transaction of [false, true]) {
+    const key = createKey()
+    const attempt = (work) => guard.run('jobs', key, null, work, { recovers: true, lease: 3600, transaction })
+    const result = await attempt(async () => {
+      await passTime(key, '2 hours').then(() => attempt(() => 'second'))
+      return 'first'
+    })
+    assert.deepEqual(result, { value: 'second', replayed: true })
+  }
+})

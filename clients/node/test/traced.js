@@ -32,7 +32,7 @@ async function checkTracer (t, readExport) {
       assert.ok(send.last.text.includes(SECRET))
     }
   }
-  await waitUntil(async () => (await readExport()).split('close_request').length > 12)
+  await waitUntil(async () => (await readExport()).split(/(?:close|complete)_request/).length > 12)
   const exported = (await readExport()).toLowerCase()
   for (const form of ENCODED) assert.ok(!exported.includes(form.toLowerCase()), form)
 }

@@ -222,6 +222,17 @@ class PoolFaultTest(EngineCase):
             await asyncio.to_thread(wait_until, lambda: outcomes and not count_keys(self.key))
         await self.expect("201")
 
+    async def test_success_after_a_takeover_gets_the_other_response(self) -> None:
+        @self.route(recovers=True, lease=3600)
+        async def pay(claim: payonce.Claim) -> bool:
+            if not claim.recovered:
+                self.expire_lease()
+                await asyncio.create_task(self.expect("201"))
+            return claim.recovered
+
+        await self.expect("201 replay")
+        self.assertEqual(self.body, b"true")
+
     def test_only_a_direct_connection_gets_prepared_statements(self) -> None:
         def count_prepared(claim: payonce.Claim) -> int:
             return claim.tx.execute("SELECT FROM pg_prepared_statements WHERE statement ~ 'open_[r]equest'").rowcount

@@ -35,7 +35,8 @@ class TracerTest(unittest.TestCase):
             with self.subTest(tracer):
                 run = subprocess.run([sys.executable, program, tracer], env=environment, capture_output=True)
                 self.assertEqual(run.returncode, 0, run.stderr.decode())
-                self.assertTrue(b"SELECT 'handler'" in run.stdout and b"close_request" in run.stdout, "the tracer records statements")
+                for statement in (b"SELECT 'handler'", b"close_request", b"complete_request"):
+                    self.assertTrue(statement in run.stdout, f"the tracer records {statement!r}")
                 self.assertEqual([form for form in forms if form in run.stdout.replace(b"\\\\", b"\\")], [])
 
 

@@ -42,6 +42,11 @@ class LockClaim {
   }
 
   /** @param {Stored} response @param {string} state */
+  bindSuccess (response, state) {
+    return this.bindClose(response, state)
+  }
+
+  /** @param {Stored} response @param {string} state */
   bindClose (response, state) {
     const { database, legacy, lease, ttl } = this.#settings
     return database.bind('store', [...this.#holder, ...response, state, legacy, this.#identity.previousHash, lease, ttl])

@@ -123,6 +123,11 @@ class RowClaim {
   }
 
   /** @param {Stored} response @param {string} state */
+  bindSuccess ([status, headers, body], state) {
+    return this.#settings.database.bind('complete', [...this.#holder, status, headers, body, state === 'committing'])
+  }
+
+  /** @param {Stored} response @param {string} state */
   bindClose (response, state) {
     const { database, layer, recovers, legacy, ttl } = this.#settings
     const { target, hash } = this.#identity

@@ -18,7 +18,7 @@ from .._core.scope import join_scope, warn_about_tenants
 from .._core.threads import T, Work, drive, is_in_loop, run_in_thread
 from .._core.wait import Waiters
 from .._postgres.database import Database
-from .._postgres.statements import Call
+from .._postgres.statements import Row
 from .claim import Claim
 from .key import Key
 from .transaction import Ending, Transaction
@@ -66,6 +66,12 @@ class Options:
     @cached_property
     def stored_names(self) -> dict[str, str]:
         return {name.lower(): name for name in (*self.store, *CONTRACT["stored_headers"])}
+
+
+def _is_success(response: Response, result: str) -> bool:
+    if result == "by_status":
+        return response.status < 400 and response.status not in (307, 308)
+    return result == "success"
 
 
 class Attempt:
@@ -185,9 +191,8 @@ class Attempt:
         if self.raised and self._looks_successful(response, result):
             log.warning("a handler raised, but its response looks like a success; the guard treats it as a 500 and rolls back")
             response, result = _ERROR, "by_status"
-        is_success = result == "success" or (result == "by_status" and response.status < 400 and response.status not in (307, 308))
         try:
-            if self.transaction and self.is_open and is_success and not self.claim._lost:
+            if self.transaction and self.is_open and _is_success(response, result) and not self.claim._lost:
                 return await self.run(self._commit(self.transaction, response, result))
             return await self.run(self._end_without_commit(response, result))
         finally:
@@ -235,7 +240,8 @@ class Attempt:
             self._options.reported.add(self._handler_name)
             log.warning("%s succeeded without using its transaction, so a retry may repeat its work after a crash", self._handler_name)
         try:
-            ending = await transaction.commit(self._build_close(key, response, result, transaction.closing_state) if key else None)
+            close = key.build_success(self._describe(response, result, transaction.closing_state)) if key else None
+            ending = await transaction.commit(close)
         except Exception as error:
             # Log the driver's error, because SQLAlchemy's wrapper quotes the parameters, which include the response.
             log.error("could not commit the handler's transaction: %r", getattr(error, "orig", None) or error)
@@ -264,7 +270,11 @@ class Attempt:
     ) -> Response | None:
         commit_here = self.transaction.commit_here if self.transaction else None
         try:
-            row = await key.close(self._build_close(key, response, result, state), commit_here)
+            stored = self._describe(response, result, state)
+            is_plain_success = not self.transaction and state == "none" and _is_success(response, result)
+            if is_plain_success and (await key.close(key.build_success(stored), None))[0] == "completed":
+                return None
+            row = await key.close(key.build_close(stored), commit_here)
         except Exception as error:
             # Log no traceback, because error trackers record its local variables, which include the response.
             log.error("could not record a response; its idempotency key may be in doubt: %r", getattr(error, "orig", None) or error)
@@ -281,7 +291,7 @@ class Attempt:
         log.error("the handler's transaction did not commit%s", self.transaction.advice if self.transaction else "")
         return build_problem("failed")
 
-    def _build_close(self, key: Key, response: Response, result: str, state: str) -> Call:
+    def _describe(self, response: Response, result: str, state: str) -> Row:
         names, body = self._options.stored_names, None if self.omits_body or len(response.body) > self._options.limit else response.body
         headers = json.dumps({names[name]: value.replace("\0", "") for name, value in response.headers.items() if name in names})
-        return key.build_close((int(response.status), headers, body, result, state))
+        return int(response.status), headers, body, result, state

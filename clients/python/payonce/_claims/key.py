@@ -249,6 +249,16 @@ class Key:
         statement = self._statements["close_here" if self._is_transactional else "close_request"]
         return statement, (*claim, *result, options.recovers, options.store_408, options.ttl, self._schema)
 
+    def build_success(self, result: Row) -> Call:
+        """Like build_close, but shorter. It is for a success inside the handler's transaction, or without one.
+
+        The call returns only an outcome. Unless that is "completed", the call from build_close must follow.
+        """
+        if self._ticket:
+            return self.build_close(result)
+        status, headers, body, _, state = result
+        return self._statements["complete"], (*self._name, self._fence, status, headers, body, state == "committing")
+
     async def close(self, call: Call, commit_here: Commit | None) -> Row:
         """Commits a call from build_close outside the handler's transaction. If that fails, it is retried on the guard's pool."""
         if self._lease and not self._is_transactional:
