@@ -2,9 +2,12 @@
 
 import asyncio
 import atexit
+import compileall
 import logging
 import os
 import re
+import shutil
+import tempfile
 import time
 import unittest
 import uuid
@@ -31,9 +34,17 @@ def _run_on_server(statement: str) -> None:
         server.execute(statement)
 
 
+def _compile_package() -> str:
+    """Returns a folder with a compiled copy. Under PYTHONDONTWRITEBYTECODE, each program would compile its own."""
+    folder = tempfile.mkdtemp(prefix="payonce-")
+    atexit.register(shutil.rmtree, folder)
+    compileall.compile_dir(shutil.copytree(Path(payonce.__file__).parent, Path(folder, "payonce")), quiet=1)
+    return folder
+
+
 DATABASE = "payonce_" + uuid.uuid4().hex
 URL = os.environ["DATABASE_URL"] = _name_database(DATABASE)
-_paths = (str(Path(payonce.__file__).parents[1]), os.environ.get("PYTHONPATH"))
+_paths = (_compile_package(), os.environ.get("PYTHONPATH"))
 os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, _paths))  # for the programs that tests start
 logging.getLogger().addHandler(logging.NullHandler())
 _run_on_server(f"CREATE DATABASE {DATABASE}")

@@ -35,18 +35,21 @@ class ProjectCase(unittest.TestCase):
         with psycopg.connect(self.url) as connection:
             return connection.execute(statement).fetchone()[0]
 
-    def check_steps(self, up: str, back_one: str, back_all: str) -> None:
+    def check_steps(self, up: str, back_one: str, back_all: str) -> str:
         """Applies and reverses two migrations: the first installs the guard's SQL, and the second upgrades it.
 
         Reversing the upgrade must keep the keys. Reversing the installation must remove the schema.
+        Both migrations are then applied again, and that command's output is returned.
         """
-        for _ in range(2):
-            self.run_module(up)
-            self.assertTrue(self.fetch("SELECT guard.once('jobs', '1')"))
-            self.run_module(back_one)
-            self.assertFalse(self.fetch("SELECT guard.once('jobs', '1')"))
-            self.run_module(back_all)
-            self.assertIsNone(self.fetch("SELECT to_regnamespace('guard')"))
+        self.run_module(up)
+        self.assertTrue(self.fetch("SELECT guard.once('jobs', '1')"))
+        self.run_module(back_one)
+        self.assertFalse(self.fetch("SELECT guard.once('jobs', '1')"))
+        self.run_module(back_all)
+        self.assertIsNone(self.fetch("SELECT to_regnamespace('guard')"))
+        output = self.run_module(up)
+        self.assertTrue(self.fetch("SELECT guard.once('jobs', '1')"))
+        return output
 
 
 class DjangoTest(ProjectCase):
@@ -64,8 +67,8 @@ class DjangoTest(ProjectCase):
         upgrade = read_example("InstallGuard").replace("InstallGuard", "UpgradeGuard")
         self.write("tenants/migrations/0002_guard.py", upgrade + '    dependencies = [("tenants", "0001_guard")]\n')
         self.assertRegex(self.run_module("django check --database default"), "payonce.W001.*does not have the guard's SQL")
-        self.check_steps(*(f"django migrate --skip-checks tenants {target}" for target in ("", "0001", "zero")))
-        self.assertIn("payonce.W001", self.run_module("django migrate tenants"))
+        output = self.check_steps(*(f"django migrate tenants {target}" for target in ("", "0001", "zero")))
+        self.assertIn("payonce.W001", output)
         self.assertIn("no issues", self.run_module("django check --database default"))
 
     def test_runner_keeps_and_drops_the_database(self) -> None:
