@@ -286,12 +286,20 @@ class AtomicRequestsTest(ViewTest):
     atomic_requests = True
 
 
-class DurableTest(ViewTest):
+class DurableTest(ViewCase):
+    """Repeats the cases in which durable_claim can matter. In all others, the claim is a committed row anyway."""
+
     durable_claim = True
+    run_sql, repeat_reads = ViewTest.run_sql, ViewTest.repeat_reads
+    test_claim_is_committed_before_the_view = ViewTest.test_claim_is_committed_before_the_view
+    test_view_chooses_its_isolation_level = ViewTest.test_view_chooses_its_isolation_level
+    test_first_lock_precedes_the_snapshot = ViewTest.test_first_lock_precedes_the_snapshot
+    test_login_that_has_read_above_read_committed = ViewTest.test_login_that_has_read_above_read_committed
+    test_inside_an_outer_transaction = ViewTest.test_inside_an_outer_transaction
 
 
-class DurableAtomicRequestsTest(ViewTest):
-    atomic_requests = durable_claim = True
+class DurableAtomicRequestsTest(DurableTest):
+    atomic_requests = True
 
 
 class UsersTestCase(ViewCase):

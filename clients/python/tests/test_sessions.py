@@ -223,6 +223,7 @@ class SessionTest(AppTest):
         self.assertFalse(payonce.once_sync(scoped, "queue", self.key))
         scoped.remove()
 
-
-class DurableSessionTest(SessionTest):
-    durable_claim = True
+    async def test_isolation_level_with_a_durable_claim(self) -> None:
+        """In the other cases, the claim is a committed row even without durable_claim."""
+        self.durable_claim = True
+        await self.test_isolation_level_of_the_engine()
