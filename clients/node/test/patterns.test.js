@@ -8,6 +8,7 @@ const { setTimeout: sleep } = require('node:timers/promises')
 const { Post, UseInterceptors } = require('@nestjs/common')
 const { retry } = require('rxjs')
 const { Guard, outsideTransaction } = require('..')
+const { FINISH_TIMEOUT } = require('../lib/connection')
 const { Idempotent } = require('../lib/nestjs')
 const { layers, subclassedPrisma } = require('./layers')
 const { defineController, startNest } = require('./nest')
@@ -115,6 +116,8 @@ test('without a callback, a transaction that starts while another is open is log
 })
 
 test('parallel transactions that wait for each other go on after a deadline', async (t) => {
+  const { setInterval } = globalThis
+  t.mock.method(globalThis, 'setInterval', (work, delay) => setInterval(work, delay === FINISH_TIMEOUT ? 200 : delay))
   const [db, key, count, second] = [layers.pg.open(1), createKey(), captureLog(t), createGate()]
   t.after(() => db.end())
   const { transact, insert } = layers.pg

@@ -128,9 +128,10 @@ test('in NestJS, an injected repository joins, and twenty duplicates leave one r
     }
   }
   Req()(Purchases.prototype, 'create', 0)
+  const idempotent = Idempotent({ scope: 'shop', transaction: DataSource, wait: 120 })
   const { send } = await startNest(t, {
     imports: [TypeOrmModule.forRoot({ type: 'postgres', url, entities: [Purchase] }), TypeOrmModule.forFeature([Purchase])],
-    controllers: [defineController(Purchases, { create: [Post(), Idempotent({ scope: 'shop', transaction: DataSource })] }, { inject: [getRepositoryToken(Purchase)] })],
+    controllers: [defineController(Purchases, { create: [Post(), idempotent] }, { inject: [getRepositoryToken(Purchase)] })],
     providers: [{ provide: Guard, inject: [DataSource], useFactory: (db) => new Guard({ settingsFrom: db }) }]
   })
   const key = createKey()
