@@ -85,10 +85,11 @@ func TestCommandsWithExtremeSettings(t *testing.T) {
 	s.expect(http.StatusCreated, "/v1/charges", "k", cardCharge("order1"))
 	arguments := map[string][]string{
 		"healthcheck": {"http://" + s.address + "/readyz"}, "orders find": {"order1"}, "stock show": {"tea"},
+		"keys find": {"k"},
 	}
-	// Skip these commands. The first three run servers, and TestServersWithExtremeSettings covers serve and proxy. In the
+	// Skip these commands. The first four run servers, and TestServersWithExtremeSettings covers serve and proxy. In the
 	// last four, the numeric flags are input values, not settings.
-	others := []string{"serve", "dev", "proxy", "keys resolve", "statement import", "stock adjust", "verify"}
+	others := []string{"serve", "dev", "proxy", "console", "keys resolve", "statement import", "stock adjust", "verify"}
 	visitCommands(newRoot(), func(cmd *cobra.Command, path []string) {
 		name := strings.Join(path, " ")
 		forEachExtreme(cmd, func(flag, value string) {
