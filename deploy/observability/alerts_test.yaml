@@ -245,33 +245,34 @@ tests:
               summary: "2 cases need manual review: `payonce cases list`."
               runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncecasesopen
 
-  - name: "PayonceCaseDue: Four days are left, then less than three, then less than one; no deadline is no alert."
+  - name: "PayonceCaseDue: Over three days are left, then less than three, then less than one; no deadline is no alert."
     interval: 1m
     input_series:
       - series: 'payonce_cases_next_deadline_timestamp_seconds{job="payonce",instance="a"}'
-        values: '345600x5760 0x600'
+        # The deadline moves closer, because promtool would evaluate every rule for each minute of four days.
+        values: '274200x14 174000x9 45000x9 0x9' # 76, 48 and 12 hours after the minutes 10, 20 and 30
     alert_rule_test:
-      - eval_time: 20h
+      - eval_time: 10m
         alertname: PayonceCaseDue
         exp_alerts: []
-      - eval_time: 48h
+      - eval_time: 20m
         alertname: PayonceCaseDue
         exp_alerts:
           - exp_labels: {severity: ticket, job: payonce}
             exp_annotations:
               summary: "A dispute needs a response within 2d 0h 0m 0s, or its money is lost."
               runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncecasedue
-      - eval_time: 48h
+      - eval_time: 20m
         alertname: PayonceCaseDueToday
         exp_alerts: []
-      - eval_time: 84h
+      - eval_time: 30m
         alertname: PayonceCaseDueToday
         exp_alerts:
           - exp_labels: {severity: page, job: payonce}
             exp_annotations:
               summary: "A dispute needs a response within 12h 0m 0s, or its money is lost."
               runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncecaseduetoday
-      - eval_time: 100h
+      - eval_time: 40m
         alertname: PayonceCaseDue
         exp_alerts: []
 
