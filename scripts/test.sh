@@ -54,10 +54,15 @@ run_files() {
     run_tests "$@" -run "^($names)\$" "${packages[@]}"
 }
 
-# simulate HISTORIES FLAG... runs the random histories beside the other tests, because a simulation uses one processor.
+# These tests of the simulation run for each change, with the histories of the seeds 1 to 100.
+change_simulations='TestRegressionSeeds|TestBroken'
+
+# simulate FIRST_SEED HISTORIES FLAG... runs the random histories beside the other tests, because a simulation uses one
+# processor. It compiles first, or both runs would compile the same packages.
 simulate() {
-    run_tests -tags simulation ./internal/suites/simulation -run '^TestHistories$' -histories "$1" &
-    run_tests -tags simulation ./internal/suites/simulation "${@:2}" || failed=1
+    go list -tags simulation -test -export ./internal/suites/simulation >/dev/null
+    run_tests -tags simulation ./internal/suites/simulation -run '^TestHistories$' -seed "$1" -histories "$2" &
+    run_tests -tags simulation ./internal/suites/simulation "${@:3}" || failed=1
     wait $! || failed=1
 }
 
@@ -78,14 +83,14 @@ slow)
     list_added_files '' slow "${@:-./...}" | run_files -tags slow -short
     ;;
 nightly)
-    # Run the nightly-only tests, and rerun the slow tests of each package that skips some cases under -short.
+    # Run the nightly-only tests, and the slow tests of each file that skips some cases under -short.
     slow=$(list_added_files '' slow "${@:-./...}")
     {
         list_added_files slow slow,nightly "${@:-./...}"
         while read -r file; do
-            if grep -qsF 'testing.Short()' "${file%/*}"/*_test.go; then echo "$file"; fi
+            if grep -qsE 'testing\.Short|tier\.Includes' "$file"; then echo "$file"; fi
         done <<<"$slow"
-    } | sort | run_files -tags slow,nightly
+    } | sort | PAYONCE_TEST_TIER=nightly run_files -tags slow,nightly
     ;;
 race)
     if [ $# = 0 ]; then
@@ -106,15 +111,15 @@ other-race)
     run_tests -race $concurrent
     ;;
 matrix)
-    # The fault matrix runs alone, because its leases are short. Within its folder, `go test` prints its table.
+    # The fault matrix runs beside no other tests, because its leases are short. Within its folder, `go test` prints its table.
     build_program
     go -C clients/matrix test -count=1 -vet=off -timeout 90m -tags matrix -run '^TestMatrix' "$@"
     ;;
 simulation)
-    simulate 100 -run '^(TestRegressionSeeds|TestBroken)'
+    simulate 1 100 -run "^($change_simulations)"
     ;;
 long-simulation)
-    simulate 400 -skip '^TestHistories$'
+    simulate 101 300 -skip "^(TestHistories\$|$change_simulations)"
     ;;
 citus)
     build_program

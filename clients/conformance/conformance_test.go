@@ -12,6 +12,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 type scenario struct {
@@ -28,9 +29,16 @@ func listTargets() []*target {
 
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	runTargets(t, listTargets(), startServer, func(t *testing.T, s *target, server *pgtest.Instance, build func(string) []string) {
+	targets := slices.DeleteFunc(listTargets(), func(s *target) bool {
+		return !tier.Includes(s.short) && !s.environments
+	})
+	runTargets(t, targets, startServer, func(t *testing.T, s *target, server *pgtest.Instance, build func(string) []string) {
 		s.setUp(t, server, build)
-		runScenarios(t, s, server)
+		if tier.Includes(s.short) {
+			runScenarios(t, s, server)
+		} else {
+			t.Run("environments", func(t *testing.T) { runEnvironments(t, s, s.start(t, "POOL_SIZE=1")) })
+		}
 	})
 }
 

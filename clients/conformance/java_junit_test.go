@@ -9,18 +9,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/clientapps"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 // TestJavaSuite runs "mvn test" in the package's folder. The nightly run repeats it on Spring Boot 3.
 func TestJavaSuite(t *testing.T) {
 	t.Parallel()
-	root, profiles := findRoot(t), []string{"boot4", "boot3"}
-	if testing.Short() {
-		profiles = profiles[:1]
-	}
+	root := findRoot(t)
 	cache, err := clientapps.FindMavenCache(t.Context(), root)
 	require.NoError(t, err)
-	for _, profile := range profiles {
+	for _, profile := range []string{"boot4", "boot3"} {
+		if !tier.Includes(profile == "boot4") {
+			continue
+		}
 		t.Run(profile, func(t *testing.T) {
 			output, err := clientapps.Run(t.Context(), root+"/clients/java",
 				"env", "PAYONCE_TEST_DATABASE_URL="+startServer(t).Empty(t).URL,

@@ -30,6 +30,7 @@ func listJavaTargets() []*target {
 		{"format 6 program", true, checkSpringFormat6},
 	}
 	rotation := scenario{"rotated password", true, checkSpringPassword}
+	released := scenario{"released filter", true, checkReleasedJava}
 	return []*target{
 		{name: "java", runtime: "java", short: true, environments: true, pooled: true, env: pooled, trips: promisedTrips, own: []scenario{
 			{"options", true, checkServletOptions},
@@ -40,7 +41,7 @@ func listJavaTargets() []*target {
 		{name: "java-legacy", runtime: "java", legacy: true},
 		{
 			name: "spring-boot4-jpa", runtime: "java/boot4-jpa", short: true, environments: true, tutorial: true, trips: promisedTrips,
-			own: append(slices.Clip(spring), rotation, scenario{"flush", true, checkSpringFlush}, scenario{"released filter", true, checkReleasedJava}),
+			own: append(slices.Clip(spring), rotation, scenario{"flush", true, checkSpringFlush}, released),
 		},
 		{
 			name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", environments: true, tutorial: true, pooled: true, env: pooled, own: spring,
@@ -48,7 +49,9 @@ func listJavaTargets() []*target {
 		},
 		{
 			name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", environments: true, tutorial: true, trips: promisedTrips,
-			own: append(slices.Clip(spring), rotation, scenario{"servlet filter", true, checkFilterInSpring}, scenario{"wrong routes", true, checkSpringStartup}),
+			own: append(slices.Clip(spring), rotation, released,
+				scenario{"servlet filter", true, checkFilterInSpring},
+				scenario{"wrong routes", true, checkSpringStartup}),
 		},
 	}
 }

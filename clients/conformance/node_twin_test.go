@@ -2,12 +2,16 @@
 
 package conformance_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/payonce/payonce/internal/testkit/tier"
+)
 
 func TestNodeTwins(t *testing.T) {
 	t.Parallel()
 	for _, layer := range []string{"pg", "knex", "prisma", "drizzle", "typeorm"} {
-		if testing.Short() && layer != "pg" && layer != "knex" {
+		if !tier.Includes(layer == "pg" || layer == "knex") {
 			continue
 		}
 		s := &target{name: "express-twins-" + layer, runtime: "node/twin", env: []string{"LAYER=" + layer}}

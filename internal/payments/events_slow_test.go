@@ -9,10 +9,12 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 // The final state is the same for every ordering of the events, including a duplicate payment webhook, and the status
-// never moves backward.
+// never moves backward. Each change tries every seventh ordering, and the nightly run tries the others.
 func TestEveryOrderOfEventsEndsTheSame(t *testing.T) {
 	t.Parallel()
 	_, pool := setup(t)
@@ -56,15 +58,21 @@ func TestEveryOrderOfEventsEndsTheSame(t *testing.T) {
 			}
 		})
 	}
+	listed := 0
 	for _, of := range lives {
 		for _, names := range of.happens {
-			permutations(names, func(order []string) { orders <- life{of.provider, of.events, order} })
+			permutations(names, func(order []string) {
+				if listed++; tier.Includes(listed%7 == 0) {
+					orders <- life{of.provider, of.events, order}
+				}
+			})
 		}
 	}
 	close(orders)
 	workers.Wait()
 	t.Logf("%d orders of events", count)
-	require.Equal(t, 2520+2520+720+360+720+360+60+2520+360+120, count)
+	require.Equal(t, 2520+2520+720+360+720+360+60+2520+360+120, listed)
+	require.GreaterOrEqual(t, count, listed/7)
 
 	for _, of := range lives {
 		var elsewhere int

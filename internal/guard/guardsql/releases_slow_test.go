@@ -15,6 +15,7 @@ import (
 
 	"github.com/payonce/payonce/internal/suites/upgrade"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 // readReleasedScript returns the script with which a release installed the guard.
@@ -32,15 +33,17 @@ func readReleasedScript(t *testing.T, release upgrade.Release) string {
 	return string(script)
 }
 
-// Each change tries the newest release. The nightly run tries every release, and a first install.
+// Each change tries the newest release. The nightly run tries the others, and a first install.
 func TestUpgradeLeavesTheApplicationAlone(t *testing.T) {
 	t.Parallel()
-	scripts, releases := map[string]string{}, upgrade.Releases[len(upgrade.Releases)-1:]
+	scripts := map[string]string{}
 	if !testing.Short() {
-		scripts["nothing"], releases = "", upgrade.Releases
+		scripts["nothing"] = ""
 	}
-	for _, release := range releases {
-		scripts[release.Name()] = readReleasedScript(t, release)
+	for i, release := range upgrade.Releases {
+		if tier.Includes(i == len(upgrade.Releases)-1) {
+			scripts[release.Name()] = readReleasedScript(t, release)
+		}
 	}
 	for _, major := range []int{15, 18} {
 		programs := pgtest.Programs(t, major)

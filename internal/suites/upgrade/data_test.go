@@ -19,6 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 // statesSQL lists the states of orders, cases, keys and other records that occur in a release's database dump.
@@ -174,13 +175,17 @@ func readContents(t *testing.T, release Release, conn *pgx.Conn) []string {
 	return queryStrings(t, conn, sql)
 }
 
-// TestReleasedData upgrades the database that each release wrote, and continues the work in it.
+// TestReleasedData upgrades the database that each release wrote, and continues the work in it. Each change tries
+// every release on the oldest PostgreSQL, and the newest release on every PostgreSQL.
 func TestReleasedData(t *testing.T) {
 	t.Parallel()
 	for major := 15; major <= 18; major++ {
 		t.Run(fmt.Sprint("postgresql", major), func(t *testing.T) {
 			server := pgtest.Server(t, pgtest.WithBinDir(pgtest.Programs(t, major)))
-			for _, release := range Releases {
+			for i, release := range Releases {
+				if !tier.Includes(major == 15 || i == len(Releases)-1) {
+					continue
+				}
 				t.Run(release.Name(), func(t *testing.T) {
 					t.Parallel()
 					db := server.Empty(t)

@@ -13,13 +13,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 // A server of an old release leaves a charge and a refund in doubt at each provider. A release older than schema 12
 // also records some refunds as failed, which the providers then apply after all. After the upgrade, the current
 // version must finish each of these charges and refunds under its original reference, so that no money moves twice.
 func TestWorkInDoubt(t *testing.T) {
-	forEachRelease(t, listReleasesToRun(), func(t *testing.T, release Release) {
+	forEachRelease(t, listReleasesToRun(tier.Includes), func(t *testing.T, release Release) {
 		r := startReleased(t, release)
 		s := &scenario{t: t, release: release, server: r.servers[0], simulator: r.simulator.URL()}
 		resend := r.capture2C2P()

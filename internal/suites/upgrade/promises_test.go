@@ -33,14 +33,16 @@ import (
 
 // TestPromises checks that this version still has every public name of each release, such as its commands, flags, SQL
 // functions, JSON fields and metrics. New names are allowed.
-func TestPromises(t *testing.T) { forEachRelease(t, Releases, checkPromises) }
-
-func checkPromises(t *testing.T, release Release) {
+func TestPromises(t *testing.T) {
 	program, err := testenv.Build(t.Context(), folder(t))
 	require.NoError(t, err)
-	kept := promises(t, release, program)
-	reads := findVariables(t, program)
+	commands, reads := listCommands(t, program), findVariables(t, program)
+	forEachRelease(t, Releases, func(t *testing.T, release Release) {
+		checkPromises(t, release, promises(t, release, program, commands), reads)
+	})
+}
 
+func checkPromises(t *testing.T, release Release, kept []string, reads func(variable string) bool) {
 	promised := readNames(t)
 	maps.DeleteFunc(promised, func(_ string, schemas []string) bool { return !slices.Contains(schemas, strconv.Itoa(release.Schema)) })
 	require.Greater(t, len(promised), 1000)
@@ -85,11 +87,16 @@ type facts map[string]bool
 
 func (f facts) add(format string, values ...any) { f[fmt.Sprintf(format, values...)] = true }
 
-// promises runs a payonce program on a release's data, and lists its public interface.
-func promises(t *testing.T, release Release, program string) []string {
-	t.Helper()
+func listCommands(t *testing.T, program string) facts {
 	f := facts{}
 	f.commands(t, program, "")
+	return f
+}
+
+// promises runs a payonce program on a release's data, and lists its public interface.
+func promises(t *testing.T, release Release, program string, commands facts) []string {
+	t.Helper()
+	f := maps.Clone(commands)
 
 	db := pgtest.Empty(t)
 	conn := db.Conn(t)

@@ -96,7 +96,7 @@ func writeCompressed(t *testing.T, name string, content []byte) {
 func TestRecordNames(t *testing.T) {
 	release := Releases[len(Releases)-1]
 	program := releasedProgram(t, release)
-	names := promises(t, release, program)
+	names := promises(t, release, program, listCommands(t, program))
 	variables, err := exec.CommandContext(t.Context(), "git", "-C", "../../..", "grep", "-ohE", `"PAYONCE_[A-Z0-9_]*[A-Z0-9]"`,
 		release.Commit, "--", "cmd/payonce", "internal", ":!internal/lab", ":!internal/demo", ":!internal/pspsim", ":!internal/suites",
 		":!internal/testkit", ":!*_test.go").Output()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
+	"github.com/payonce/payonce/internal/testkit/tier"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -31,17 +32,21 @@ var (
 // migrated their database. You may raise this number, but never above the schema of the previous release.
 const oldestWorkingSchema = 18
 
-// listReleasesToRun returns the releases whose programs are built and run: with -short, only the newest.
-func listReleasesToRun() []Release {
-	if testing.Short() {
-		return Releases[len(Releases)-1:]
+// listReleasesToRun returns the releases whose programs are built and run. Each change runs only the newest.
+func listReleasesToRun(includes func(isForEachChange bool) bool) (selected []Release) {
+	for i, release := range Releases {
+		if includes(i == len(Releases)-1) {
+			selected = append(selected, release)
+		}
 	}
-	return Releases
+	return selected
 }
 
 // Two servers of the released version handle charges while the current version migrates their database and replaces
 // them one by one.
-func TestRollingRestart(t *testing.T) { forEachRelease(t, listReleasesToRun(), rollingRestart) }
+func TestRollingRestart(t *testing.T) {
+	forEachRelease(t, listReleasesToRun(tier.Includes), rollingRestart)
+}
 
 func rollingRestart(t *testing.T, release Release) {
 	keepsWorking := release.Schema >= oldestWorkingSchema
