@@ -19,7 +19,10 @@ import (
 
 const proxy = "proxy"
 
-var apps = []string{"fastapi", "django", "express", "go", "spring", proxy}
+// citusApp has every fault on Citus, so it starts first. It is the app that needs the least CPU.
+const citusApp = "go"
+
+var apps = []string{citusApp, "fastapi", "django", "express", "spring", proxy}
 
 type release struct {
 	name, commit string

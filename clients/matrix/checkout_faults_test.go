@@ -18,14 +18,14 @@ import (
 func listCheckoutFaults() []fault {
 	behaviors := addDetails(transactions, "never-retries", "retries-at-once", "retries-next-day", "new-key", "sold-out")
 	faults := []fault{
-		{name: "checkout-error", cause: failCheckout, variants: behaviors, short: true},
-		{name: "checkout-kill", cause: killCheckout, variants: behaviors},
+		{name: "checkout-error", cause: failCheckout, variants: behaviors, short: true, citus: true},
+		{name: "checkout-kill", cause: killCheckout, variants: behaviors, citus: true},
 		{
-			name: "checkout-provider", cause: reconcileBeforeCharge, short: true,
+			name: "checkout-provider", cause: reconcileBeforeCharge, short: true, citus: true,
 			variants: addDetails(transactions, "never-charges", "charges-soon", "charges-late"),
 		},
 		{
-			name: "checkout-webhook", cause: raceWebhook, short: true,
+			name: "checkout-webhook", cause: raceWebhook, short: true, citus: true,
 			variants: addDetails(transactions, "during-handler", "during-look-up", "during-commit"),
 		},
 		{name: "checkout-qr-code", cause: payLater, variants: addDetails(transactions, "shown", "lost"), short: true},

@@ -12,6 +12,8 @@ type fault struct {
 	environment environment
 	// short marks the faults that run for each change. The others run nightly.
 	short bool
+	// citus marks the faults that every app has on Citus. Together, they make a package renew, fail and reconcile.
+	citus bool
 	// ownServer gives the fault a PostgreSQL server that no other app uses.
 	ownServer bool
 	// onlyCurrent marks the faults that need what no release has.
@@ -34,7 +36,7 @@ func listFaults() []fault {
 		{name: "provider-lags", cause: delayLookup, variants: slices.Concat(forms, writeFirst)},
 		{name: "provider-forgets", cause: forgetProviderKeys, variants: slices.Concat(forms, writeFirst)},
 		{name: "client-leaves", cause: leaveDuringSlowWork, variants: all, short: true},
-		{name: "slow", cause: workForThreeLeases, variants: all, short: true},
+		{name: "slow", cause: workForThreeLeases, variants: all, short: true, citus: true},
 		{
 			name: "old-snapshot", cause: (*round).retry, variants: afterLogin,
 			environment: environment{isolation: "repeatable read"},
@@ -46,7 +48,7 @@ func listFaults() []fault {
 		},
 		{
 			name: "slow-serializable", cause: workForThreeLeases, variants: slices.Concat(forms, writeFirst),
-			short:       true,
+			short: true, citus: true,
 			environment: environment{isolation: "serializable"},
 		},
 		{

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 var (
@@ -26,9 +27,7 @@ func TestMain(m *testing.M) { pgtest.Main(m) }
 func TestMatrix(t *testing.T) {
 	version := current
 	if *releaseFlag != "" {
-		i := slices.IndexFunc(releases, func(r release) bool { return r.name == *releaseFlag })
-		require.GreaterOrEqual(t, i, 0, "unknown release %s", *releaseFlag)
-		version = releases[i]
+		version = findSelectedRelease(t)
 	}
 	expected := readExpectations(t)
 	count := runMatrix(t, deployment{version, version}, func(c cell, got result) string {
@@ -38,6 +37,12 @@ func TestMatrix(t *testing.T) {
 		return ""
 	})
 	require.Positive(t, count, "no cell ran")
+}
+
+func findSelectedRelease(t *testing.T) release {
+	i := slices.IndexFunc(releases, func(r release) bool { return r.name == *releaseFlag })
+	require.GreaterOrEqual(t, i, 0, "unknown -release %q", *releaseFlag)
+	return releases[i]
 }
 
 // cell is one fault in one variant of one app.
@@ -64,12 +69,23 @@ func (f fault) listCells(app string, r release) (cells []cell) {
 	return cells
 }
 
+// runsIn reports whether this run causes the fault in an app.
+func (f fault) runsIn(app string, d deployment) bool {
+	switch {
+	case pgtest.OnCitus():
+		return !f.ownServer && (f.citus || app == citusApp || *cellsFlag != "")
+	case d.first == current:
+		return tier.Includes(f.short)
+	}
+	return f.short || !testing.Short()
+}
+
 // runMatrix runs the selected cells, prints their table and returns their number. Apps run side by side.
 func runMatrix(t *testing.T, d deployment, check judge) int {
 	selection, err := regexp.Compile(*cellsFlag)
 	require.NoError(t, err, "-cells")
 	selectCells := func(app string, f fault) []cell {
-		if testing.Short() && !f.short || pgtest.OnCitus() && f.ownServer {
+		if !f.runsIn(app, d) {
 			return nil
 		}
 		return slices.DeleteFunc(f.listCells(app, d.first), func(c cell) bool {
@@ -88,8 +104,8 @@ func runMatrix(t *testing.T, d deployment, check judge) int {
 		if len(faults) == 0 {
 			continue
 		}
+		turns <- struct{}{}
 		running.Go(func() {
-			turns <- struct{}{}
 			defer func() { <-turns }()
 			t.Run(app, func(t *testing.T) {
 				shared := openShop(t, app, d, server, newBuilder(t))

@@ -5,9 +5,15 @@ package matrix_test
 import (
 	"fmt"
 	"slices"
-	"sync"
+	"strings"
 	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
+
+// conflict is the note in releases.txt for a cell in which the releases differ.
+const conflict = "conflict"
 
 // listHarms names what is bad about a result. A result is worse than another if it has a harm that the other lacks.
 func (r result) listHarms() (harms []string) {
@@ -31,37 +37,64 @@ func (r result) isWorseThan(other result) bool {
 	})
 }
 
-// TestReleases runs each release twice. With its own SQL, it must do no better than expected.txt, to which TestMatrix
-// holds the current packages. With the current SQL, and with retries at the current package, it must do no worse.
+func (r release) formatRecordPath() string { return "recorded/" + r.name + ".txt" }
+
+// readRecord returns the results that the release had with its own SQL, by the cells' names.
+func (r release) readRecord(t *testing.T) map[string]result {
+	results := map[string]result{}
+	for line := range strings.Lines(readFile(t, r.formatRecordPath())) {
+		name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
+		results[name] = parseResult(t, text)
+	}
+	return results
+}
+
+// findNote returns what releases.txt says of a cell, and whether that holds only with the release's own SQL.
+func (r release) findNote(known []rule, c cell) (note string, needsOwnSQL bool) {
+	for _, line := range known {
+		if line.cells.MatchString(r.name + "/" + c.String()) {
+			return strings.CutSuffix(line.text, " alone")
+		}
+	}
+	return "", false
+}
+
+// No release did better than expected.txt, to which TestMatrix holds the current packages.
+func TestMatrixExpectsNoWorseThanAnyRelease(t *testing.T) {
+	expected, known := readExpectations(t), readRules(t, "releases.txt")
+	for _, old := range releases {
+		alone := old.readRecord(t)
+		for _, app := range apps {
+			for _, f := range listFaults() {
+				for _, c := range f.listCells(app, old) {
+					got, isRecorded := alone[c.String()]
+					require.True(t, isRecorded, "%s lacks %s: see README.md", old.formatRecordPath(), c)
+					note, _ := old.findNote(known, c)
+					assert.Empty(t, compareWithRelease(expected.find(c), got, note), "%s/%s got %s", old.name, c, got)
+				}
+			}
+		}
+	}
+}
+
+// TestReleases runs each release with the current SQL, and with retries at the current package. It must do no worse
+// than it did alone.
 func TestReleases(t *testing.T) {
 	expected, known := readExpectations(t), readRules(t, "releases.txt")
 	for _, old := range releases {
-		findNote := func(c cell) string {
-			name := old.name + "/" + c.String()
-			if i := slices.IndexFunc(known, func(r rule) bool { return r.cells.MatchString(name) }); i >= 0 {
-				return known[i].text
-			}
-			return ""
-		}
-		var alone sync.Map
 		t.Run(old.name, func(t *testing.T) {
-			t.Run("alone", func(t *testing.T) {
-				runMatrix(t, deployment{old, old}, func(c cell, got result) string {
-					alone.Store(c, got)
-					return compareWithRelease(expected.find(c), got, findNote(c))
-				})
-			})
-			t.Run("mixed", func(t *testing.T) {
-				runMatrix(t, deployment{old, current}, func(c cell, got result) string {
-					before, hasRun := alone.Load(c)
-					if !hasRun {
-						return "there is no result of the release alone to compare with"
-					}
-					if got.isWorseThan(before.(result)) && !expected.find(c).allows(got) {
-						return fmt.Sprint("alone, the release got ", before)
-					}
-					return ""
-				})
+			alone := old.readRecord(t)
+			runMatrix(t, deployment{old, current}, func(c cell, got result) string {
+				before, isRecorded := alone[c.String()]
+				switch harm, needsOwnSQL := old.findNote(known, c); {
+				case !isRecorded:
+					return "there is no result of the release alone to compare with"
+				case got.isWorseThan(before) && !expected.find(c).allows(got):
+					return fmt.Sprint("alone, the release got ", before)
+				case harm != "" && harm != conflict && !needsOwnSQL && !slices.Contains(got.listHarms(), harm):
+					return "the matrix no longer finds " + harm
+				}
+				return ""
 			})
 		})
 	}
@@ -71,7 +104,7 @@ func TestReleases(t *testing.T) {
 func compareWithRelease(want expectation, got result, note string) string {
 	isWorse := func(r result) bool { return r.isWorseThan(got) }
 	switch {
-	case note == "conflict":
+	case note == conflict:
 	case note != "" && !slices.Contains(got.listHarms(), note):
 		return "the matrix no longer finds " + note
 	case !want.allows(got) && slices.ContainsFunc(want.results, isWorse):

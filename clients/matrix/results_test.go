@@ -24,6 +24,12 @@ func (r result) String() string {
 	return fmt.Sprintf("%d %d %d %d %s %s", r.calls, r.charges, r.orders, r.refunds, r.response, r.key)
 }
 
+func parseResult(t *testing.T, text string) (r result) {
+	_, _ = fmt.Sscan(text, &r.calls, &r.charges, &r.orders, &r.refunds, &r.response, &r.key)
+	require.Equal(t, text, r.String(), "a result is malformed")
+	return r
+}
+
 // rule is a line of a data file: a pattern for cells, and the text after it.
 type rule struct {
 	cells *regexp.Regexp
@@ -59,10 +65,7 @@ func readExpectations(t *testing.T) (all expectations) {
 	for _, line := range readRules(t, "expected.txt") {
 		e := expectation{rule: line}
 		for text := range strings.SplitSeq(line.text, " or ") {
-			var r result
-			_, _ = fmt.Sscan(text, &r.calls, &r.charges, &r.orders, &r.refunds, &r.response, &r.key)
-			require.Equal(t, text, r.String(), "a result in expected.txt is malformed")
-			e.results = append(e.results, r)
+			e.results = append(e.results, parseResult(t, text))
 		}
 		all = append(all, e)
 	}
