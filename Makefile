@@ -142,8 +142,8 @@ bench: tools ## Run all benchmarks, in about 50 minutes, and write docs/benchmar
 	go run ./bench render
 
 .PHONY: bench-goals
-bench-goals: ## Measure the added latency again, in about 10 minutes, and write docs/benchmarks.md (after `make tools`)
-	go run ./bench run --only frameworks,distant,latency,instructions --update
+bench-goals: ## Measure the performance goals again, in under 15 minutes, and write docs/benchmarks.md (after `make tools`)
+	go run ./bench run --only frameworks,distant,latency,instructions,peers --update
 	go run ./bench render
 
 .PHONY: bench-quick

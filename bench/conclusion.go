@@ -7,11 +7,19 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/payonce/payonce/bench/internal/guardops"
 	"github.com/payonce/payonce/bench/internal/report"
+	"github.com/payonce/payonce/bench/internal/textbook"
 )
 
-// againstRedis names a result of bench/peers: payonce's throughput divided by Redis's.
-const againstRedis = "payonce: claim + complete / Redis, AOF fsync always: SET NX GET, SET"
+// againstTextbook names a result of bench/peers: payonce's throughput without batching, divided by the textbook's.
+const againstTextbook = guardops.UnbatchedName + " / " + textbook.Name
+
+// The goals for the guard's cost, as a share of its cost in comparedRelease.
+const (
+	goalPerRelease   = 0.9
+	goalInstructions = 0.8
+)
 
 func (page) Usages() []usage  { return usages }
 func (page) Paces() []pace    { return paces }
@@ -24,27 +32,6 @@ func (p page) findWay(u usage, route string, percentile float64, at pace) (repor
 // AddedBy formats how much slower a route is than its unguarded baseline.
 func (p page) AddedBy(u usage, route string, percentile float64, at pace) string {
 	return formatAdded(p.findWay(u, route, percentile, at))
-}
-
-// PerFloor formats a ratio: the p50 latency that the guard adds, divided by the p50 latency that routeFloor adds.
-// routeFloor runs one INSERT and one UPDATE, the least that any durable guard must do.
-func (p page) PerFloor(u usage, at pace) string {
-	return p.Value("latency", nameOperation(u.Name, perFloor), at.Name)
-}
-
-// AddedCPU formats the CPU time that a route adds in PostgreSQL and in the server, for requests that are sent back to
-// back.
-func (p page) AddedCPU(u usage, route string) string {
-	return p.formatAddedCPU("latency", u.compare(route))
-}
-
-func (p page) formatAddedCPU(experiment string, c comparison) string {
-	condition := backToBack.condition(experiment)
-	of, to := p.Lookup(condition, c.operation), p.Lookup(condition, c.baseline)
-	if of == nil || to == nil {
-		return notMeasured
-	}
-	return formatMillis(of.Median(report.Database)-to.Median(report.Database)) + " / " + formatMillis(of.Median(report.Server)-to.Median(report.Server))
 }
 
 // goal is one row of the table of goals.
@@ -90,19 +77,44 @@ func (g goal) String() string {
 	return g.Measured + ": " + g.Verdict
 }
 
-// Goals compares the run with each performance goal, except those of the packages, which PackageGoals covers.
+// Goals compares the run with each performance goal. A row summarizes all measurements to which its goal applies.
 func (p page) Goals() []goal {
-	var goals []goal
-	for _, u := range usages {
-		if u.Goal > 0 {
-			goals = append(goals, p.judge(u.Name+": added p50 ÷ floor, back to back", "≤", u.Goal, "latency", nameOperation(u.Name, perFloor), backToBack.Name))
+	var goals, releases, peers, instructions []goal
+	for _, row := range listHeadlines() {
+		var times []goal
+		for _, at := range paces {
+			for _, route := range row.routes {
+				times = append(times, p.judgeAdded(row.experiment, route.guard, at))
+			}
+		}
+		goals = append(goals, summarize("added p50 in ms: "+row.Name, times))
+	}
+	for _, f := range frameworks {
+		for _, m := range modes {
+			for _, at := range paces {
+				releases = append(releases, p.JudgeRelease(f, m, at))
+				if slices.ContainsFunc(f.Peers, func(other peer) bool { return other.Route == routeIdempot }) {
+					peers = append(peers, p.JudgePeer(f, m, routeIdempot, at))
+				}
+			}
 		}
 	}
-	keys := p.Count("fulltable", figureKeys)
+	for _, w := range workloads {
+		if !w.isReplay {
+			g := p.judge("", "≤", goalInstructions, "instructions", w.Name, columnPerRelease)
+			instructions = append(instructions, g)
+		}
+	}
+	const throughput = "keys a second at 64 clients, without batching ÷ the textbook's SQL"
 	return append(goals,
-		p.judge("keys a second at 64 clients ÷ Redis with `fsync always`", "≥", 1.2, "peers", againstRedis, ""),
-		p.judge("added p50 with "+keys+" keys ÷ with none, back to back", "≤", 1.2, "fulltable", figureSlowdown, backToBack.Name),
-		p.judge("kB of WAL per request with "+keys+" random keys, purge and vacuum included", "≤", 8, "fulltable", figureWALSum, columnRandom))
+		summarize("each app's added p50 ÷ "+comparedVersion, releases),
+		summarize("PostgreSQL's instructions for a new key ÷ "+comparedVersion, instructions),
+		p.judge(throughput, "≥", 1, "peers", againstTextbook, ""),
+		summarize("Express's added p50 ÷ idempot-js on PostgreSQL", peers))
+}
+
+func (p page) judgeAdded(experiment string, c comparison, at pace) goal {
+	return p.judge("", "<", budget, experiment, report.AddedName(c.operation, 50), at.Name)
 }
 
 func (p page) judge(measure, relation string, limit float64, experiment, name, column string) goal {

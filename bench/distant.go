@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -32,15 +33,19 @@ const countCommitsSQL = `SELECT count(*) FROM pg_get_wal_records_info($1::text::
  WHERE resource_manager = 'Transaction' AND record_type = 'COMMIT'`
 
 // Each request takes several milliseconds, most of which are fixed delays, so a few rounds are enough.
-var distantPace = pace{Name: backToBack.Name, seconds: 0.1, rounds: 8}
+var distantPace = pace{Name: backToBack.Name, turns: load.Turns{Unmeasured: 1, Measured: 3}, seconds: 0.12, rounds: 5}
 
 // measureDistant runs the apps with 1 ms added to each round trip and to each WAL flush.
 func measureDistant(ctx context.Context, s *suite.Suite) error {
-	versions, err := installVersions(ctx, s, "bench_distant")
+	versions, err := findVersions(ctx, s)
 	if err != nil {
 		return err
 	}
-	address, err := versions[0].db.Address()
+	current := versions[0]
+	if err := current.install(ctx, s.Postgres, "bench_distant"); err != nil {
+		return err
+	}
+	address, err := current.db.Address()
 	if err != nil {
 		return err
 	}
@@ -49,23 +54,23 @@ func measureDistant(ctx context.Context, s *suite.Suite) error {
 		return err
 	}
 	defer func() { _ = wire.Close() }()
-	for _, v := range versions {
-		if err := v.db.Exec(ctx, fmt.Sprintf(slowFlushSQL, v.db.Name)); err != nil {
-			return err
-		}
-		if v.db, err = v.db.At(wire.Address()); err != nil {
-			return err
-		}
+	if err := current.db.Exec(ctx, fmt.Sprintf(slowFlushSQL, current.db.Name)); err != nil {
+		return err
 	}
-	db := versions[0].db
+	if current.db, err = current.db.At(wire.Address()); err != nil {
+		return err
+	}
+	db := current.db
 	if err := probeDistance(ctx, s, db); err != nil {
 		return err
 	}
-	return runApps(ctx, s, versions, "", func(ops, _ []*load.Op) error {
+	return runApps(ctx, s, versions[:1], nil, func(ops, _ [][]*load.Op) error {
 		if err := compareFrameworks(ctx, s, "distant", distantPace, ops); err != nil {
 			return err
 		}
-		return db.With(ctx, func(conn *pgx.Conn) error { return recordTraffic(ctx, s, wire, conn, ops) })
+		return db.With(ctx, func(conn *pgx.Conn) error {
+			return recordTraffic(ctx, s, wire, conn, slices.Concat(ops...))
+		})
 	})
 }
 

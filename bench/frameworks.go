@@ -12,25 +12,28 @@ import (
 // framework is an app in bench/apps, which uses a payonce package in the way that the package's README shows.
 type framework struct {
 	Name string
-	// Peer names another idempotency library that the app runs on its /peer route, for comparison. It may be empty.
-	Peer string
+	// Peers are the other idempotency libraries that the app runs, for comparison.
+	Peers []peer
 	// app is the app's name in build.sh and in the --app flag.
 	app      string
 	language string
 	hasJIT   bool
-	// isFast marks an app with a stricter goal: the guard may add 1 ms instead of 2 ms to back-to-back requests.
-	isFast bool
-	// hasReleaseGoals is set if this app has goals for the latency that the guard adds, relative to release 0.5.0.
-	hasReleaseGoals bool
 }
 
+// peer is a library with the route that it guards.
+type peer struct{ Name, Route string }
+
 var frameworks = []framework{
-	{Name: "FastAPI with SQLAlchemy", app: "fastapi_sync", language: "Python", hasReleaseGoals: true},
-	{Name: "FastAPI with async SQLAlchemy", app: "fastapi_async", language: "Python", hasReleaseGoals: true, Peer: "asgi-idempotency-header"},
+	{Name: "FastAPI with SQLAlchemy", app: "fastapi_sync", language: "Python"},
+	{Name: "FastAPI with async SQLAlchemy", app: "fastapi_async", language: "Python", Peers: []peer{
+		{"`asgi-idempotency-header` on Redis", routePeer},
+	}},
 	{Name: "Django", app: "django", language: "Python"},
-	{Name: "Express with Prisma", app: "prisma", language: "Node.js", hasJIT: true, Peer: "@node-idempotency/core"},
-	{Name: "Spring Boot with JPA", app: "spring", language: "Java", hasJIT: true, isFast: true},
-	{Name: "Gin with GORM", app: "gorm", language: "Go", isFast: true},
+	{Name: "Express with Prisma", app: "prisma", language: "Node.js", hasJIT: true, Peers: []peer{
+		{"`@node-idempotency/core` on Redis", routePeer}, {"idempot-js on PostgreSQL", routeIdempot},
+	}},
+	{Name: "Spring Boot with JPA", app: "spring", language: "Java", hasJIT: true},
+	{Name: "Gin with GORM", app: "gorm", language: "Go"},
 }
 
 func listAppNames() (names []string) {
@@ -50,28 +53,26 @@ const (
 	routeTransaction = "transaction"
 	// routeSeparate is guarded without the `transaction` option, so its handler commits separately from the guard.
 	routeSeparate = "separate"
-	// routeDurable has the options `transaction` and `durable_claim`. In the current packages it behaves like
-	// routeTransaction, so it is measured only with the older packages of comparedRelease.
-	routeDurable = "durable"
-	routePeer    = "peer"
+	routePeer     = "peer"
 	// floorSuffix ends the name of a floor route. For example, "transaction-floor" has the handler of "transaction",
 	// but replaces the guard with one INSERT and one UPDATE.
 	floorSuffix = "-" + routeFloor
 	// releasedPrefix is put before a route's name if the app runs on the packages of comparedRelease.
-	releasedPrefix = "released "
+	releasedPrefix = comparedVersion + " "
 )
 
 // mode is one of the two ways to guard a route: with or without the `transaction` option.
 type mode struct {
 	Name, Route string
-	// rivals are the routes with which this mode is compared.
-	rivals []string
 }
 
-var modes = []mode{
-	{"with `transaction`", routeTransaction, []string{routeTransaction + floorSuffix, releasedPrefix + routeTransaction, releasedPrefix + routeDurable, routePeer}},
-	{"without `transaction`", routeSeparate, []string{routeSeparate + floorSuffix, releasedPrefix + routeSeparate, routePeer}},
-}
+var modes = []mode{{"with `transaction`", routeTransaction}, {"without `transaction`", routeSeparate}}
+
+// Floor returns the route that makes this mode's commits with bare SQL.
+func (m mode) Floor() string { return m.Route + floorSuffix }
+
+// Released returns this mode's route on the packages of comparedRelease.
+func (m mode) Released() string { return releasedPrefix + m.Route }
 
 // compare pairs a route with its baseline, which is the unguarded route of the same process.
 func (f framework) compare(route string) comparison {
@@ -99,16 +100,21 @@ func measureFrameworks(ctx context.Context, s *suite.Suite) error {
 	if err != nil {
 		return err
 	}
-	return runApps(ctx, s, versions, redis, func(ops, replays []*load.Op) error {
-		if err := compareFrameworks(ctx, s, "frameworks", backToBack, slices.Concat(ops, replays)); err != nil {
+	idempot, err := findIdempot(s)
+	if err != nil {
+		return err
+	}
+	peers := peerSettings{routePeer: "redis://" + redis, routeIdempot: idempot}
+	return runApps(ctx, s, versions, peers, func(ops, withReplays [][]*load.Op) error {
+		if err := compareFrameworks(ctx, s, "frameworks", backToBack, withReplays); err != nil {
 			return err
 		}
 		return compareFrameworks(ctx, s, "frameworks", paced, ops)
 	})
 }
 
-func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p pace, ops []*load.Op) error {
-	if err := p.measure(ctx, s, experiment, ops); err != nil {
+func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p pace, ops [][]*load.Op) error {
+	if err := p.measure(ctx, s, experiment, ops...); err != nil {
 		return err
 	}
 	for _, f := range selectFrameworks(s) {
@@ -116,7 +122,7 @@ func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p
 			p.recordAdded(s, experiment, f.compare(route))
 		}
 		for _, m := range modes {
-			for _, rival := range m.rivals {
+			for _, rival := range []string{m.Released(), routePeer, routeIdempot} {
 				p.recordRatio(s, experiment, f.nameRatio(m.Route, rival), f.compare(m.Route), f.compare(rival))
 			}
 		}
@@ -127,7 +133,7 @@ func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p
 // listComparedRoutes returns the routes whose added latency is recorded, which excludes the unguarded routes.
 func listComparedRoutes() (routes []string) {
 	for _, m := range modes {
-		routes = append(append(routes, m.Route), slices.DeleteFunc(slices.Clone(m.rivals), func(r string) bool { return r == routePeer })...)
+		routes = append(routes, m.Route, m.Floor(), m.Released())
 	}
-	return append(routes, routePeer, routeReplay)
+	return append(routes, routePeer, routeIdempot, routeReplay)
 }

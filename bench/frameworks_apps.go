@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
@@ -35,10 +36,16 @@ type runningApp struct {
 	replay *load.Op
 }
 
+// peerSettings holds what each peer needs, by its route: the URL of Redis, or the folder of idempot-js. A peer without
+// a setting is not measured.
+type peerSettings map[string]string
+
 // runApps starts the selected apps on each version of the packages, calls measure, and then checks what the requests
-// wrote. redis is the address of a Redis server. The peer libraries need Redis, so they are skipped if the address is
-// empty.
-func runApps(ctx context.Context, s *suite.Suite, versions []*packageVersion, redis string, measure func(ops, replays []*load.Op) error) error {
+// wrote. measure gets one group of operations for each framework, and the same groups with their replays.
+func runApps(
+	ctx context.Context, s *suite.Suite, versions []*packageVersion, peers peerSettings,
+	measure func(ops, withReplays [][]*load.Op) error,
+) error {
 	s.Step("starting the apps and warming them up")
 	servers := &fleet{clients: map[string]*harness{}}
 	var apps []*runningApp
@@ -50,18 +57,12 @@ func runApps(ctx context.Context, s *suite.Suite, versions []*packageVersion, re
 			}
 			app := &runningApp{framework: f, version: v}
 			apps = append(apps, app)
-			starting.Go(func() error { return app.start(ctx, s, servers, redis) })
+			starting.Go(func() error { return app.start(ctx, s, servers, peers) })
 		}
 	}
 	err := starting.Wait()
 	if err == nil {
-		var ops, replays []*load.Op
-		for _, app := range apps {
-			if ops = append(ops, app.ops...); app.replay != nil {
-				replays = append(replays, app.replay)
-			}
-		}
-		err = measure(ops, replays)
+		err = measure(groupOperations(apps))
 	}
 	servers.stop()
 	if err != nil {
@@ -71,6 +72,18 @@ func runApps(ctx context.Context, s *suite.Suite, versions []*packageVersion, re
 		err = errors.Join(err, checkAppWrites(ctx, v, apps))
 	}
 	return err
+}
+
+// groupOperations joins the operations of each framework's versions. They must be adjacent, the current one first.
+func groupOperations(apps []*runningApp) (ops, withReplays [][]*load.Op) {
+	for i, app := range apps {
+		if i == 0 || app.Name != apps[i-1].Name {
+			ops, withReplays = append(ops, nil), append(withReplays, []*load.Op{app.replay})
+		}
+		last := len(ops) - 1
+		ops[last], withReplays[last] = append(ops[last], app.ops...), append(withReplays[last], app.ops...)
+	}
+	return ops, withReplays
 }
 
 // build builds the app and returns its command. A later experiment in the same run reuses the build in the app's
@@ -95,22 +108,26 @@ func (a *runningApp) build(ctx context.Context, s *suite.Suite) ([]string, error
 	return strings.Split(command, "\n"), os.WriteFile(file, []byte(command), 0o600)
 }
 
-func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, redis string) error {
+func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, peers peerSettings) error {
 	name := a.version.prefix + a.Name
 	command, err := a.build(ctx, s)
 	if err != nil {
 		return fmt.Errorf("build %s: %w", name, err)
 	}
-	routes, redisURL := []string{routeUnguarded, routeTransaction, routeSeparate}, ""
+	routes := []string{routeUnguarded, routeTransaction, routeSeparate}
 	if a.version.isReleased() {
-		routes = append(routes, routeDurable)
+		peers = nil
 	} else {
 		routes = append(routes, routeTransaction+floorSuffix, routeSeparate+floorSuffix)
-		if a.Peer != "" && redis != "" {
-			routes, redisURL = append(routes, routePeer), "redis://"+redis
+	}
+	for _, p := range a.Peers {
+		if peers[p.Route] != "" {
+			routes = append(routes, p.Route)
 		}
 	}
-	if a.client, err = servers.startApp(ctx, name, command, "DATABASE_URL="+a.version.db.AppURL, "REDIS_URL="+redisURL); err != nil {
+	a.client, err = servers.startApp(ctx, name, command, "DATABASE_URL="+a.version.db.AppURL,
+		"OWNER_DATABASE_URL="+a.version.db.URL, "REDIS_URL="+peers[routePeer], "IDEMPOT_FOLDER="+peers[routeIdempot])
+	if err != nil {
 		return err
 	}
 	for _, route := range routes {
@@ -135,6 +152,11 @@ func (a *runningApp) newOperation(route string) *load.Op {
 			return err
 		}
 		again, err := a.client.post(ctx, "/"+route, key, body(key, 1000))
+		// idempot-js stores a response only after sending it, so a prompt retry can find its key still held.
+		for try := 0; route == routeIdempot && again.status == http.StatusConflict && try < 100; try++ {
+			time.Sleep(100 * time.Millisecond)
+			again, err = a.client.post(ctx, "/"+route, key, body(key, 1000))
+		}
 		if err == nil && (again.status != first.status || !bytes.Equal(again.body, first.body)) {
 			return fmt.Errorf("the retry got %d %s, not %d %s", again.status, again.body, first.status, first.body)
 		}
@@ -170,7 +192,7 @@ func checkAppWrites(ctx context.Context, v *packageVersion, apps []*runningApp) 
 		}
 	}
 	return checkRows(ctx, v.db, []rowCount{
-		{"completed keys", completedKeys, countCalls(ops, routeTransaction, routeSeparate, routeDurable) + replayedKeys},
+		{"completed keys", completedKeys, countCalls(ops, routeTransaction, routeSeparate) + replayedKeys},
 		{"floor rows", "floor_keys WHERE body IS NOT NULL", countCalls(ops, floorSuffix)},
 		{"orders", "orders", countCalls(ops, "") + replayedKeys},
 	})

@@ -13,8 +13,10 @@ import (
 	"github.com/payonce/payonce/internal/testkit/process"
 )
 
-// comparedRelease is 0.5.0, the only release that claims a key with a lock in the application's transaction.
-var comparedRelease = upgrade.Releases[4]
+// comparedVersion is the version of comparedRelease.
+const comparedVersion = "0.6.0"
+
+var comparedRelease = upgrade.Releases[5]
 
 // packageVersion is one version of the packages, with a database that has that version's SQL.
 type packageVersion struct {

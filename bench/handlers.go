@@ -34,8 +34,7 @@ type handlers struct {
 	process *exec.Cmd
 	// alive is the process's standard input. The process runs until this pipe is closed, which also happens if the
 	// benchmark exits.
-	alive  io.WriteCloser
-	output *bufio.Reader
+	alive io.WriteCloser
 	*harness
 }
 
@@ -44,10 +43,6 @@ func startHandlers(ctx context.Context, databaseURL string) (*handlers, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
 	}
-	return startHandlersOf(ctx, program, databaseURL)
-}
-
-func startHandlersOf(ctx context.Context, program, databaseURL string) (*handlers, error) {
 	process := exec.CommandContext(ctx, program, "handlers")
 	process.Env, process.Stderr = append(os.Environ(), databaseVariable+"="+databaseURL), os.Stderr
 	alive, err := process.StdinPipe()
@@ -61,8 +56,8 @@ func startHandlersOf(ctx context.Context, program, databaseURL string) (*handler
 	if err := process.Start(); err != nil {
 		return nil, fmt.Errorf("start the handlers: %w", err)
 	}
-	h := &handlers{process: process, alive: alive, output: bufio.NewReader(output)}
-	line, err := h.output.ReadString('\n')
+	h := &handlers{process: process, alive: alive}
+	line, err := bufio.NewReader(output).ReadString('\n')
 	if err != nil {
 		h.stop()
 		return nil, fmt.Errorf("read the handlers' address: %w", err)

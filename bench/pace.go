@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/payonce/payonce/bench/internal/load"
@@ -13,32 +15,50 @@ import (
 // queue.
 type pace struct {
 	Name  string
-	pause time.Duration
+	turns load.Turns
 	// seconds is how long each operation is measured in one round.
 	seconds float64
 	rounds  int
 }
 
 var (
-	backToBack = pace{Name: "back to back", seconds: 0.07, rounds: 14}
-	paced      = pace{Name: "paced", pause: 10 * time.Millisecond, seconds: 0.13, rounds: 14}
-	paces      = []pace{backToBack, paced}
+	backToBack = pace{Name: "back to back", turns: load.Turns{Unmeasured: 2, Measured: 3}, seconds: 0.17, rounds: 14}
+	paced      = pace{
+		Name: "paced", turns: load.Turns{Unmeasured: 1, Measured: 2, Pause: 10 * time.Millisecond},
+		seconds: 0.38, rounds: 14,
+	}
+	paces = []pace{backToBack, paced}
 )
 
 func (p pace) condition(experiment string) report.Condition {
-	return report.Condition{Experiment: experiment, Clients: 1, Pause: p.pause}
+	return report.Condition{Experiment: experiment, Clients: 1, Pause: p.turns.Pause}
 }
 
-// measure measures the operations in turn. Each operation is idle while the others run, so its turn starts with
-// unmeasured warm-up calls.
-func (p pace) measure(ctx context.Context, s *suite.Suite, experiment string, ops []*load.Op) error {
+// measure measures groups of operations. The operations of a group take short turns, so they can be compared closely.
+// Each round visits every group, which spreads a group's samples over the whole experiment.
+func (p pace) measure(ctx context.Context, s *suite.Suite, experiment string, groups ...[]*load.Op) error {
+	ops := slices.Concat(groups...)
 	s.Step("%d operations, %s", len(ops), p.Name)
-	rounds := p.rounds
-	if s.Quick {
-		rounds = 1
+	p.turns.For, p.turns.Sleep = s.Seconds(p.seconds), load.Sleep
+	random := rand.New(rand.NewPCG(1, 1)) //nolint:gosec // must be repeatable
+	samples := map[*load.Op][]load.Sample{}
+	for range s.Rounds(p.rounds) {
+		for _, group := range groups {
+			round, err := p.turns.RunRound(ctx, random, group)
+			if err != nil {
+				return err
+			}
+			for i, op := range group {
+				samples[op] = append(samples[op], round[i])
+			}
+		}
 	}
-	point := suite.Point{Condition: p.condition(experiment), Slice: s.Seconds(p.seconds), Primed: 1, WithoutCPU: p != backToBack}
-	return s.CompareAll(ctx, []suite.Point{point}, rounds, ops...)
+	for _, op := range ops {
+		if err := s.Keep(p.condition(experiment), op.Name, samples[op]); err != nil {
+			return err
+		}
+	}
+	return s.ShowLast(len(ops))
 }
 
 // recordAdded records how much slower an operation is than its baseline. It skips an operation that was not measured.

@@ -46,16 +46,17 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	for i, u := range usages {
 		for j, at := range paces {
 			add("latency", report.AddedName(nameOperation(u.Name, routeNewKey), 50), at.Name, "ms", 0.55+0.2*float64(i)+2*float64(j))
+			add("latency", report.AddedName(u.compare(routeFloor).operation, 50), at.Name, "ms", 0.3)
 		}
-		add("latency", nameOperation(u.Name, perFloor), backToBack.Name, "×", 1.65)
 	}
 	for i, f := range frameworks {
 		for j, at := range paces {
 			for k, m := range modes {
 				add("frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name, "ms", 0.55+0.1*float64(i)+float64(j)+0.4*float64(k))
+				add("frameworks", report.AddedName(f.compare(m.Floor()).operation, 50), at.Name, "ms", float64(i+k)/10)
 			}
 		}
-		for rival, ratio := range map[string]float64{"released transaction": 0.6, "released durable": 0.6, "transaction-floor": 1.6, routePeer: 1} {
+		for rival, ratio := range map[string]float64{"0.6.0 transaction": 0.55 + 0.1*float64(i), routeIdempot: 1} {
 			add("frameworks", f.nameRatio(routeTransaction, rival), backToBack.Name, "×", ratio)
 		}
 	}
@@ -65,9 +66,7 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	}
 	add("instructions", workloads[0].Name, columnGuard, "", 412_345)
 	add("instructions", workloads[0].Name, columnPerRelease, "×", 0.5)
-	add("peers", againstRedis, "", "×", 1.4)
-	add("fulltable", figureKeys, "", "", 1e7)
-	add("fulltable", figureSlowdown, backToBack.Name, "×", 1.15)
+	add("peers", againstTextbook, "", "×", 1.4)
 	files, err := renderFiles(r, resultsFolder+"/run", os.DirFS(".."))
 	require.NoError(t, err)
 	for _, want := range []string{
@@ -78,30 +77,38 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	}
 	for _, want := range []string{
 		// 1.95 ms does not count as below the goal of 2 ms, because its confidence interval extends to 2.05 ms.
-		"| added p50 in ms, with `transaction` | < 2 | 0.55–2.05 | met in 10 of 12, and 2 within the noise |",
-		"| added p50 in ms, in Go and Java, back to back | < 1 | 0.95–1.45 | met in 0 of 4, and 2 within the noise |",
-		"÷ the lock of 0.5.0 | ≤ 0.8 | 0.60–0.60 | met in 2 of 4 |",
-		"÷ the durable claim of 0.5.0 | ≤ 0.3 | 0.60–0.60 | met in 0 of 4 |",
-		"÷ those of 0.5.0 | ≤ 0.7 | 0.50–0.50 | met in 1 of 2 |",
-		"| ≤ 1.5 | 1.65 × (1.55 to 1.75) | missed |",
-		"| ≥ 1.2 | 1.40 × (1.30 to 1.50) | met |",
-		"with 10,000,000 keys ÷ with none, back to back | ≤ 1.2 | 1.15 × (1.05 to 1.25) | met, within the noise |",
-		"| Django | back to back | 0.75 ms (0.65 to 0.85): met | – | 1.60 × (1.50 to 1.70): missed |",
-		"| Gin with GORM | back to back | 1.45 ms (1.35 to 1.55): missed |",
-		"| FastAPI with SQLAlchemy | back to back | – | 0.60 × (0.50 to 0.70): met | – | 0.60 × (0.50 to 0.70): missed |",
-		"| Django | back to back | – | 0.60 × (0.50 to 0.70) | – |",
-		"| Express with Prisma | back to back | – | 1.00 × (0.90 to 1.10): missed, within the noise |",
-		"| Django | 1 / 1 | – |",
+		"| added p50 in ms: Java | < 2 | 0.95–2.35 | met in 2 of 4, and 1 within the noise |",
+		"| added p50 in ms: proxy | < 2 | 0.75–2.75 | met in 1 of 2 |",
+		"added p50 ÷ 0.6.0 | ≤ 0.9 | 0.55–1.05 | met in 3 of 24, and 2 within the noise |",
+		"new key ÷ 0.6.0 | ≤ 0.8 | 0.50–0.50 | met in 1 of 2 |",
+		"÷ idempot-js on PostgreSQL | < 1 | 1.00–1.00 | met in 0 of 4, and 1 within the noise |",
+		"the textbook's SQL | ≥ 1 | 1.40 × (1.30 to 1.50) | met |",
+		"| Django | back to back | – | 0.75 ms (0.65 to 0.85): met | 0.20 ms | 0.75 × (0.65 to 0.85): met |",
+		"| Express with Prisma | back to back | – | 1.00 × (0.90 to 1.10) | – |",
 		"| new key with `transaction` | 412,000 | – |",
-		"| ≤ 8 | – | not measured |",
 	} {
 		require.Contains(t, files[detailsFile], want)
 	}
-	for _, readme := range readmeFiles {
-		require.Regexp(t, `Python 2\.15 ms.*Node\.js 2\.25 ms.*Java 2\.35 ms.*Go 2\.45 ms`, files[readme])
-	}
+	require.Contains(t, files["README.md"], "| Python | 1.15 | 0.30 | 2.15 | 0.30 | only back to back |")
+	require.Contains(t, files["README.zh-CN.md"], "| 代理 | 0.75 | 0.30 | 2.75 | 0.30 | 仅连续请求 |")
 	_, err = page{Result: r}.quoteInReadme("README.md", "# A README without the line about latency")
 	require.Error(t, err)
+}
+
+func TestTheReadmeSaysYesOnlyIfEveryIntervalIsUnderTheBudget(t *testing.T) {
+	t.Parallel()
+	for want, medians := range map[string][]float64{
+		"yes": {1, 1.85}, "borderline": {1, 1.95}, "only back to back": {1, 2}, "no": {1.95, 2.5}, notMeasured: {1},
+	} {
+		r := &report.Result{}
+		for i, median := range medians {
+			r.Figures = append(r.Figures, report.Figure{
+				Experiment: "latency", Name: "SQL functions, new key: added p50", Column: paces[i].Name,
+				Value: median, Interval: []float64{median - 0.1, median + 0.1},
+			})
+		}
+		require.Equal(t, want, page{Result: r}.JudgeHeadline(listHeadlines()[0]))
+	}
 }
 
 func TestARatioToTheFloorMayGrowByATenth(t *testing.T) {

@@ -13,8 +13,7 @@ import (
 )
 
 // measureServers runs the real serve and proxy commands. It measures one client's latency with and without batching. It
-// then compares their maximum throughput with that of the last release that had no batching. In quick mode, the old
-// release is not measured.
+// then measures their maximum throughput.
 func measureServers(ctx context.Context, s *suite.Suite) error {
 	keys, err := pspsim.NewKeys()
 	if err != nil {
@@ -65,27 +64,8 @@ func measureServers(ctx context.Context, s *suite.Suite) error {
 	for i, op := range batched {
 		s.RecordRatio(condition, op.Name, unbatched[i].Name, report.P50)
 	}
-	if s.Quick {
-		return nil
-	}
-
-	release, err := installBaseline(ctx, s, "bench_servers_release")
-	if err != nil {
-		return err
-	}
-	defer release.stop()
-	released, err := startBoth(release, ofBaseline)
-	if err != nil {
-		return err
-	}
 	condition.Clients = manyClients
-	for i, op := range batched {
-		if err := s.Compare(ctx, condition, s.Seconds(0.8), throughputRounds, op, released[i]); err != nil {
-			return err
-		}
-		s.RecordRatio(condition, op.Name, released[i].Name, report.PerSecond)
-	}
-	return nil
+	return s.Compare(ctx, condition, s.Seconds(0.8), throughputRounds, batched...)
 }
 
 // encodeCardCharge returns the body of a card charge that succeeds immediately. A pending charge would leave

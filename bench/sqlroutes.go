@@ -13,7 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-// addSQLRoutes adds the routes of a handler that calls guard.claim and guard.complete itself.
+// addSQLRoutes adds the routes of a handler that makes the same SQL calls as the packages.
 func addSQLRoutes(routes *http.ServeMux, pool *pgxpool.Pool) {
 	handle := func(route string, work func(w http.ResponseWriter, r *http.Request, key string, body []byte) error) {
 		routes.HandleFunc("POST "+routePaths[route], func(w http.ResponseWriter, r *http.Request) {
@@ -40,10 +40,10 @@ func addSQLRoutes(routes *http.ServeMux, pool *pgxpool.Pool) {
 	handle(routeNewKey, func(w http.ResponseWriter, r *http.Request, key string, body []byte) error {
 		hash := sha256.Sum256(body)
 		request := guard.Request{Scope: "sql", Key: key, Path: "POST /capture", Hash: hash[:]}
-		result, err := guard.Claim(r.Context(), pool, request, guardops.Lease, guardops.TTL)
+		attempt := guard.Attempt{Request: request, Lease: guardops.Lease, TTL: guardops.TTL}
+		result, err := attempt.Open(r.Context(), pool)
 		if err == nil && result.Outcome == guard.Claimed {
-			holder := guard.Holder{Scope: request.Scope, Key: key, Fence: result.Fence}
-			result, err = guard.Complete(r.Context(), pool, holder, guard.Response{Status: http.StatusNoContent, Body: []byte{}})
+			result, err = attempt.Store(r.Context(), pool, guard.Response{Status: http.StatusNoContent})
 		}
 		switch {
 		case err != nil:

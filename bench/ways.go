@@ -32,9 +32,6 @@ const (
 // usage is one way of using the guard without a package.
 type usage struct {
 	Name string
-	// Goal is the limit for a ratio: the p50 latency that this usage adds, divided by the p50 latency that routeFloor
-	// adds. Zero means no goal.
-	Goal float64
 	// Each usage (SQL functions, proxy or payment API) is compared with two reference routes. routeUnguarded has no
 	// guard, and routeFloor does only the minimum database work of a guard. A usage that lacks one of these routes
 	// borrows another usage's measurements. floorOf names that other usage for routeFloor, and baselineOf names it for
@@ -44,7 +41,7 @@ type usage struct {
 
 var usages = []usage{
 	{Name: waySQL},
-	{Name: wayProxy, Goal: 1.5, floorOf: waySQL},
+	{Name: wayProxy, floorOf: waySQL},
 	{Name: wayAPI, floorOf: waySQL, baselineOf: waySQL},
 }
 

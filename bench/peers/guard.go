@@ -19,7 +19,7 @@ func openGuard(ctx context.Context, l *benchdb.Server) (*peer, error) {
 
 // openUnbatchedGuard returns a peer that commits each call separately, as the packages and direct SQL callers do.
 func openUnbatchedGuard(ctx context.Context, l *benchdb.Server) (*peer, error) {
-	return openGuardVia(ctx, l, "payonce, batching off", poolSize, func(pool *pgxpool.Pool) guardops.Route { return guardops.Direct(pool) })
+	return openGuardVia(ctx, l, guardops.UnbatchedName, poolSize, func(pool *pgxpool.Pool) guardops.Route { return guardops.Direct(pool) })
 }
 
 func openGuardVia(ctx context.Context, l *benchdb.Server, name string, size int, newRoute func(*pgxpool.Pool) guardops.Route) (*peer, error) {

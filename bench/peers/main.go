@@ -12,9 +12,11 @@ import (
 	"syscall"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
+	"github.com/payonce/payonce/bench/internal/guardops"
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
+	"github.com/payonce/payonce/bench/internal/textbook"
 )
 
 const (
@@ -100,12 +102,13 @@ func measure(ctx context.Context, s *suite.Suite, peers []*peer) error {
 		return err
 	}
 	condition.Clients = manyClients
-	if err := s.Compare(ctx, condition, s.Seconds(0.3), 11, fresh...); err != nil {
+	if err := s.Compare(ctx, condition, s.Seconds(0.2), 31, fresh...); err != nil {
 		return err
 	}
 	for _, op := range fresh[1:] {
 		s.RecordRatio(condition, fresh[0].Name, op.Name, report.PerSecond)
 	}
+	s.RecordRatio(condition, guardops.UnbatchedName, textbook.Name, report.PerSecond)
 	return nil
 }
 

@@ -35,7 +35,7 @@ func openTextbook(ctx context.Context, l *benchdb.Server) (*peer, error) {
 		return nil, err
 	}
 	return &peer{
-		name:  "textbook SQL: SELECT, INSERT, UPDATE",
+		name:  textbook.Name,
 		fresh: func(ctx context.Context) error { return serve(ctx, guardops.NewRequest()) },
 		replay: func(ctx context.Context) error {
 			found, err := textbook.Find(ctx, pool, done)

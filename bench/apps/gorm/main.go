@@ -37,7 +37,6 @@ func main() {
 	router.POST("/transaction-floor", handle(plain, insertWithTransactionFloor))
 	router.POST("/separate-floor", handle(plain, insertWithSeparateFloor))
 	router.POST("/transaction", guardgin.Record, guardgin.Middleware(g, readUser, guardgorm.Join(guarded)), handle(guarded, insertOrder))
-	router.POST("/durable", guardgin.Record, guardgin.Middleware(g, readUser, guardgorm.Join(guarded), guard.DurableClaim()), handle(guarded, insertOrder))
 	router.POST("/separate", guardgin.Record, guardgin.Middleware(g, readUser), handle(plain, insertOrder))
 	log.Fatal(router.Run("127.0.0.1:" + os.Getenv("PORT")))
 }

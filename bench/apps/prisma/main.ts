@@ -49,7 +49,6 @@ function scope (req: Request): string | undefined {
 
 app.post('/unguarded', createUnguarded)
 app.post('/transaction', guard.express({ scope, transaction: guarded }), createInTransaction)
-app.post('/durable', guard.express({ scope, transaction: guarded, durableClaim: true }), createInTransaction)
 app.post('/separate', guard.express({ scope }), createUnguarded)
 
 app.post('/transaction-floor', async (req, res) => {
@@ -78,8 +77,17 @@ app.post('/peer', async (req, res) => {
   res.status(201).json(response.body)
 })
 
+async function addIdempotRoute (folder: string | undefined): Promise<void> {
+  if (!folder) return
+  const { idempotency } = await import(`${folder}/express-middleware/index.js`)
+  const { PostgresIdempotencyStore } = await import(`${folder}/postgres-store/index.js`)
+  // The store creates its own table. A busy machine can exceed the library's default timeout.
+  const store = new PostgresIdempotencyStore({ ...settings, connectionString: process.env.OWNER_DATABASE_URL })
+  app.post('/idempot', idempotency({ store, resilience: { timeoutMs: 60000 } }), createUnguarded)
+}
+
 const connecting = process.env.REDIS_URL ? redis.connect() : Promise.resolve()
-connecting.then(() => {
+Promise.all([connecting, addIdempotRoute(process.env.IDEMPOT_FOLDER)]).then(() => {
   // Turn off the keep-alive timeout, so that connections stay open while the other apps are measured.
   app.listen(Number(process.env.PORT), '127.0.0.1').keepAliveTimeout = 0
 })

@@ -93,7 +93,6 @@ urlpatterns = [
     path("transaction-floor", create_with_transaction_floor),
     path("separate-floor", create_with_separate_floor),
     path("transaction", guard.route(scope=read_user, transaction=True)(create_order)),
-    path("durable", guard.route(scope=read_user, transaction=True, durable_claim=True)(create_order)),
     path("separate", guard.route(scope=read_user)(create_unguarded)),
 ]
 
@@ -104,4 +103,4 @@ with override_settings(MIDDLEWARE=[]):
 
 
 def app(environ: dict[str, Any], start_response: Any) -> Any:
-    return (guarded_app if environ["PATH_INFO"] in ("/transaction", "/durable", "/separate") else plain_app)(environ, start_response)
+    return (guarded_app if environ["PATH_INFO"] in ("/transaction", "/separate") else plain_app)(environ, start_response)

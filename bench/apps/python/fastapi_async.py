@@ -76,12 +76,6 @@ async def create_in_transaction(body: dict[str, Any], db: AsyncSession = Depends
     return await insert_order(db, body)
 
 
-@guarded.post("/durable", status_code=201)
-@guard.route(scope=Depends(read_user), transaction=Depends(get_db), durable_claim=True)
-async def create_durably(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
-    return await insert_order(db, body)
-
-
 @guarded.post("/separate", status_code=201)
 @guard.route(scope=Depends(read_user))
 async def create_separately(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:

@@ -67,12 +67,6 @@ def create_in_transaction(body: dict[str, Any], db: Session = Depends(get_db)) -
     return insert_order(db, body)
 
 
-@guarded.post("/durable", status_code=201)
-@guard.route(scope=Depends(read_user), transaction=Depends(get_db), durable_claim=True)
-def create_durably(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
-    return insert_order(db, body)
-
-
 @guarded.post("/separate", status_code=201)
 @guard.route(scope=Depends(read_user))
 def create_separately(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:

@@ -65,12 +65,6 @@ public class Shop {
         return insertOrder(body);
     }
 
-    @PostMapping("/durable")
-    @Idempotent(scope = "getHeader('Authorization')", transaction = true, durableClaim = true)
-    public Map<String, Integer> createDurably(@RequestBody Map<String, String> body) {
-        return insertOrder(body);
-    }
-
     @PostMapping("/separate")
     @Idempotent(scope = "getHeader('Authorization')")
     public Map<String, Integer> createSeparately(@RequestBody Map<String, String> body) {

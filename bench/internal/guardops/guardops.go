@@ -23,6 +23,9 @@ const (
 	TTL   = 24 * time.Hour
 )
 
+// UnbatchedName is the name in the results for Serve on a Direct route.
+const UnbatchedName = "payonce, batching off"
+
 // NewRequest returns a request whose key is a new random UUID, like a real client's.
 func NewRequest() guard.Request {
 	key := uuid.NewString()

@@ -25,10 +25,6 @@ const (
 	digits  = 3
 )
 
-// primingCalls is the number of unmeasured calls that a client makes before a measurement (see Plan.Primed). It is
-// more than five, because PostgreSQL plans a prepared statement anew for its first five executions on a connection.
-const primingCalls = 6
-
 // Call makes one call, and returns an error if the response is wrong or missing. client is the client's index,
 // starting at 0; calls with the same index never overlap. number counts the operation's calls across all clients,
 // starting at 1.
@@ -38,8 +34,6 @@ type Call func(ctx context.Context, client int, number int64) error
 type Op struct {
 	Name string
 	Call Call
-	// Remote, if set, is used instead of Call. It asks another process to make all the calls of a Plan.
-	Remote func(Plan) (Sample, error)
 	// calls counts the operation's calls. It is not reset between measurements.
 	calls atomic.Int64
 }
@@ -57,13 +51,8 @@ type Plan struct {
 	// Rate is how many calls start per second. If it is zero, each client makes its next call as soon as it has a
 	// response.
 	Rate float64
-	// Pause is how long a client without a Rate waits before each call. It is not part of the latency.
-	Pause time.Duration
 	// For is the duration of one slice, which is one uninterrupted measurement of the operation.
 	For time.Duration
-	// Primed is how many clients make unmeasured calls before the measurement starts. Those calls reopen any
-	// connections that were closed while other operations were being measured.
-	Primed int
 	// Seed seeds the random start times of the calls. It matters only if Rate is set.
 	Seed int
 	// Work returns the CPU time used so far. If it is nil, CPU time is not measured.
@@ -111,15 +100,8 @@ func Run(ctx context.Context, plan Plan, op *Op) (Sample, error) {
 	if plan.Work == nil {
 		plan.Work = func() Work { return Work{} }
 	}
-	run := op.Remote
-	if run == nil {
-		run = func(plan Plan) (Sample, error) { return plan.runClients(ctx, op) }
-	}
-	if err := op.Warm(ctx, plan.Primed, primingCalls); err != nil {
-		return Sample{}, fmt.Errorf("%s: %w", op.Name, err)
-	}
 	before := plan.Work()
-	sample, err := run(plan)
+	sample, err := plan.runClients(ctx, op)
 	if err != nil {
 		return Sample{}, fmt.Errorf("%s: %w", op.Name, err)
 	}
@@ -193,9 +175,6 @@ func (p Plan) serve(
 		offset, ok := next()
 		if !ok {
 			break
-		}
-		if p.Pause > 0 {
-			p.Sleep(time.Now().Add(p.Pause))
 		}
 		intended := time.Now()
 		if offset >= 0 {

@@ -5,6 +5,7 @@ package load_test
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -78,8 +79,10 @@ func TestAPauseFollowsTheResponseAndIsNoLatency(t *testing.T) {
 			time.Sleep(30 * time.Millisecond)
 			return nil
 		})
-		sample, err := load.Run(t.Context(), load.Plan{Clients: 1, Pause: 10 * time.Millisecond, For: time.Second, Sleep: sleep}, op)
+		turns := load.Turns{Measured: 1, Pause: 10 * time.Millisecond, For: time.Second, Sleep: sleep}
+		samples, err := turns.RunRound(t.Context(), rand.New(rand.NewPCG(1, 2)), []*load.Op{op})
 		require.NoError(t, err)
+		sample := samples[0]
 		require.Equal(t, int64(25), sample.Histogram.TotalCount())
 		require.InEpsilon(t, int64(30*time.Millisecond), sample.Histogram.Max(), 0.01)
 	})

@@ -80,6 +80,14 @@ func (s *Suite) Seconds(n float64) time.Duration {
 	return time.Duration(n * s.Scale * float64(time.Second))
 }
 
+// Rounds returns n, or at most 3 in a run that is too short to measure anything and only checks results.
+func (s *Suite) Rounds(n int) int {
+	if s.Quick || s.Scale < 0.1 {
+		return min(n, 3)
+	}
+	return n
+}
+
 // Rows returns n, or in a quick run a fraction of n that is at least 1000.
 func (s *Suite) Rows(n int64) int64 {
 	if !s.Quick {
@@ -101,25 +109,15 @@ func (s *Suite) Compare(
 type Point struct {
 	report.Condition
 	Slice time.Duration
-	// Primed is how many clients make unmeasured calls before the measurement starts (see load.Plan).
-	Primed int
-	// WithoutCPU skips measuring CPU time, which is slow when there are many processes.
-	WithoutCPU bool
 }
 
 // CompareAll is like Compare, but for several conditions. Every repetition goes through all the conditions.
 func (s *Suite) CompareAll(ctx context.Context, conditions []Point, repetitions int, ops ...*load.Op) error {
-	if s.Quick {
-		repetitions = min(repetitions, 3)
-	}
 	plans := make([]load.Plan, len(conditions))
 	for i, c := range conditions {
-		plans[i] = load.Plan{Clients: c.Clients, Rate: c.Offered, Pause: c.Pause, For: c.Slice, Primed: c.Primed, Work: s.Postgres.Work}
-		if c.WithoutCPU {
-			plans[i].Work = nil
-		}
+		plans[i] = load.Plan{Clients: c.Clients, Rate: c.Offered, For: c.Slice, Work: s.Postgres.Work}
 	}
-	samples, err := load.Interleave(ctx, plans, repetitions, ops...)
+	samples, err := load.Interleave(ctx, plans, s.Rounds(repetitions), ops...)
 	if err != nil {
 		return fmt.Errorf("%s with %d clients: %w", conditions[0].Experiment, conditions[0].Clients, err)
 	}

@@ -34,6 +34,9 @@ var (
 	ErrMismatch = errors.New("the key belongs to another request")
 )
 
+// Name is this guard's name in the results.
+const Name = "textbook SQL: SELECT, INSERT, UPDATE"
+
 // Install creates the table.
 func Install(ctx context.Context, db *benchdb.DB) error {
 	if err := db.Exec(ctx, schema); err != nil {
