@@ -123,13 +123,13 @@ func TestOperationsTakeTurnsAndGoBackEverySecondTime(t *testing.T) {
 
 func TestOperationsShareAScheduleThatChangesEachRound(t *testing.T) {
 	t.Parallel()
-	var schedules [][]time.Duration
-	op := &load.Op{Remote: func(plan load.Plan) (load.Sample, error) {
-		schedules = append(schedules, load.Arrivals(plan.Rate, plan.For, plan.Seed))
-		return load.Sample{}, nil
-	}}
-	_, err := load.Interleave(t.Context(), []load.Plan{{Rate: 100, For: time.Second}}, 2, op, op)
-	require.NoError(t, err)
-	require.Equal(t, schedules[2], schedules[3])
-	require.NotEqual(t, schedules[3], schedules[4])
+	synctest.Test(t, func(t *testing.T) {
+		op := load.NewOp("instant", func(context.Context, int, int64) error { return nil })
+		plan := load.Plan{Clients: 1, Rate: 100, For: time.Second, Sleep: sleep}
+		samples, err := load.Interleave(t.Context(), []load.Plan{plan}, 2, op, op)
+		require.NoError(t, err)
+		// A slice of instant calls ends with its last arrival.
+		require.Equal(t, samples[0][0].Elapsed, samples[1][0].Elapsed)
+		require.NotEqual(t, samples[0][0].Elapsed, samples[0][1].Elapsed)
+	})
 }
