@@ -186,6 +186,20 @@ abstract class ClaimTest {
         }
     }
 
+    /** After 307 and 308, the client sends the same request again. */
+    @Test
+    void rollsBackARedirectThatRepeatsTheRequest() throws Exception {
+        for (int status : List.of(307, 308)) {
+            use(Layer.FILTER, (sql, claim) -> {
+                sql.run(INSERT);
+                return status;
+            });
+            assertThat(route.send("redirect" + status, "{}")).isEqualTo(String.valueOf(status));
+            assertThat(DATABASE.count("orders")).isZero();
+            assertThat(DATABASE.count("guard.idempotency_keys WHERE key = 'redirect" + status + "'")).isZero();
+        }
+    }
+
     @Test
     void logsASuccessOutsideItsTransactionOncePerRoute() throws Exception {
         use(Layer.FILTER, (sql, claim) -> 201);

@@ -49,6 +49,22 @@ class EndingTest {
             .until(() -> DATABASE.count("guard.idempotency_keys WHERE key = 'lost'") == 0);
     }
 
+    /** The first attempt stalls. An abandoned one would record effects, which alone would keep the key. */
+    @Test
+    void keepsAnEarlierDoubtWhenARetryReleases() {
+        RunOptions options = RunOptions.defaults().recovers(true).lease(Duration.ofHours(1));
+        Jobs jobs = LeaseTest.newJobs(DATABASE.source());
+        jobs.run("s", "doubt", 1, Void.class, options, stalled -> {
+            DATABASE.passTime("2 hours");
+            jobs.run("s", "doubt", 1, Void.class, options, claim -> {
+                claim.release();
+                return null;
+            });
+            assertThat(jobs.run("s", "doubt", 1, Boolean.class, options, claim -> claim.recovered).value()).isTrue();
+            return null;
+        });
+    }
+
     @ParameterizedTest
     @CsvSource({"writes, 0", "ignores its transaction, 1", "records effects, 1", "abandons and releases, 1"})
     void freesAKeyOnlyIfTheRollbackUndidEverything(String action, int keys) {
