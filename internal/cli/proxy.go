@@ -51,6 +51,7 @@ service, each retry gets the stored response. docs/proxy.md has the routes file.
 				return err
 			}
 			defer stopTracing()
+			go proxy.LimitHeap(cmd.Context())
 			s.warnOfPrivateDatabase(cmd.Context(), log)
 			return s.proxy(cmd.Context(), log, nil)
 		},
@@ -141,9 +142,7 @@ func (s *proxySettings) proxy(
 	protocols.SetUnencryptedHTTP2(true) // gRPC, on routes that are not guarded
 	server := &http.Server{
 		Handler: s.config.Tracing.Handler(handler), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
-		Protocols: protocols,
-		// By default, each HTTP/2 connection may buffer 2 MiB before any handler has counted them.
-		HTTP2: &http.HTTP2Config{MaxReadFrameSize: 16 << 10, MaxReceiveBufferPerConnection: 64 << 10},
+		Protocols: protocols, HTTP2: proxy.NewHTTP2Config(),
 	}
 	return s.runServer(ctx, listener, server, shutdownHooks{drain: handler.Drain, halt: handler.Halt})
 }

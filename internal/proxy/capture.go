@@ -186,9 +186,7 @@ func (p *Proxy) readBody(w http.ResponseWriter, r *http.Request, limit int64) ([
 	var body []byte
 	var err error
 	if r.ContentLength <= limit {
-		source := http.MaxBytesReader(w, r.Body, limit)
-		if body, err = p.memory.bufferBody(source, limit); errors.Is(err, errNoMemory) {
-			_, _ = io.Copy(io.Discard, source) // many clients read no response before they have sent everything
+		if body, err = p.bufferBody(w, r, limit); errors.Is(err, errNoMemory) {
 			return nil, refuseForMemory(w, r)
 		}
 	}

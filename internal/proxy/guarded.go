@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"strings"
-	"time"
 
 	"golang.org/x/net/http/httpguts"
 
@@ -104,10 +103,7 @@ func (p *Proxy) read(w http.ResponseWriter, r *http.Request, rule *Rule) (guard.
 		refused := scopeMissing.Detail(err.Error() + ".")
 		return guard.Request{}, nil, &refused
 	}
-	connection := http.NewResponseController(w)
-	_ = connection.SetReadDeadline(time.Now().Add(bodyWithin))
 	body, refused := p.readBody(w, r, rule.RequestLimit)
-	_ = connection.SetReadDeadline(time.Time{})
 	if refused != nil {
 		return guard.Request{}, nil, refused
 	}

@@ -192,6 +192,7 @@ func (s *setup) serve(upstreamURL, routes string, log *slog.Logger) {
 	})
 	require.NoError(s.t, err)
 	server := httptest.NewUnstartedServer(s.tracing.Handler(s.handler))
+	server.Config.HTTP2 = proxy.NewHTTP2Config()
 	server.Config.Protocols = new(http.Protocols)
 	server.Config.Protocols.SetHTTP1(true)
 	server.Config.Protocols.SetUnencryptedHTTP2(true)

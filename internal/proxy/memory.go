@@ -3,8 +3,8 @@ package proxy
 import (
 	"context"
 	"errors"
-	"io"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -34,6 +34,10 @@ type memory struct {
 	// bodies counts what each buffered request body has beyond smallBody.
 	bodies                *semaphore.Weighted
 	small, large, replays budget
+	// queued counts the requests that wait for room in bodies. Each waits for at most bodyWait, which is long because
+	// a body is held until the upstream has responded.
+	queued   atomic.Int64
+	bodyWait time.Duration
 }
 
 func newMemory(config Config) memory {
@@ -42,8 +46,8 @@ func newMemory(config Config) memory {
 		largest = max(largest, route.RequestLimit)
 	}
 	return memory{
-		bodies: semaphore.NewWeighted(max(config.BufferLimit, 4*largest)),
-		small:  newBudget(smallWork), large: newBudget(largeWork), replays: newBudget(replayWork),
+		bodies: semaphore.NewWeighted(max(config.BufferLimit, 4*largest)), bodyWait: 30 * time.Second,
+		small: newBudget(smallWork), large: newBudget(largeWork), replays: newBudget(replayWork),
 	}
 }
 
@@ -84,36 +88,3 @@ func estimateDecoders(codings string) (cost int64) {
 	}
 	return cost
 }
-
-// bufferBody reads a body of at most limit bytes. The caller must pass the result to releaseBody.
-//
-// Memory is counted as the bytes arrive, so announcing a large body reserves nothing. bufferBody never waits for
-// memory, because an unread HTTP/2 stream would hold up the other streams of its connection.
-func (m *memory) bufferBody(source io.Reader, limit int64) ([]byte, error) {
-	body := make([]byte, 0, 512)
-	for {
-		n, err := source.Read(body[len(body):cap(body)])
-		body = body[:len(body)+n]
-		if errors.Is(err, io.EOF) {
-			return body, nil
-		}
-		if err == nil && len(body) == cap(body) {
-			body, err = m.growBody(body, int(min(2*int64(cap(body)), limit+1)))
-		}
-		if err != nil {
-			m.releaseBody(body)
-			return nil, err
-		}
-	}
-}
-
-func (m *memory) growBody(body []byte, size int) ([]byte, error) {
-	if size <= cap(body) || !m.bodies.TryAcquire(countExcess(size)-countExcess(cap(body))) {
-		return body, errNoMemory
-	}
-	return append(make([]byte, 0, size), body...), nil
-}
-
-func (m *memory) releaseBody(body []byte) { m.bodies.Release(countExcess(cap(body))) }
-
-func countExcess(size int) int64 { return int64(max(size-smallBody, 0)) }

@@ -11,8 +11,10 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -21,6 +23,7 @@ import (
 	"github.com/prometheus/procfs"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sys/unix"
 
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
@@ -56,46 +59,99 @@ func listCostlyBodies() map[string][]costlyBody {
 	}
 }
 
-// The kernel's record of the peak resident memory shows whether a cap of 512 MiB would have killed the proxy.
-func TestMemoryStaysUnder512MiB(t *testing.T) {
-	t.Setenv("GOGC", "") // the bound is for the default garbage collector
+// floodedProxy is a proxy process with the worst value of GOGC.
+type floodedProxy struct {
+	*setup
+	pid int
+	// readCrash kills the process, and returns the start of what it has printed besides its log.
+	readCrash func() string
+}
+
+func startForFlood(t *testing.T, program string) floodedProxy {
+	t.Setenv("GOGC", "off")
 	t.Setenv("GOMEMLIMIT", "")
+	// With cgo, which releases do not use, each thread would map 8 MiB of unused stack.
+	launcher := t.TempDir() + "/launch"
+	require.NoError(t, os.WriteFile(launcher, []byte("#!/bin/sh\nulimit -s 512\nexec '"+program+`' "$@"`), 0o700))
 	service := httptest.NewServer(http.HandlerFunc(acceptPayment))
-	defer service.Close()
+	t.Cleanup(service.Close)
 	s := newService(t)
-	proxy := s.start(servertest.Build(t), service.URL, "defaults: {fingerprint: json}")
-	process, err := procfs.NewProc(proxy.command.Process.Pid)
-	require.NoError(t, err)
-	floods := listCostlyBodies()
+	proxy := s.start(launcher, service.URL, "defaults: {fingerprint: json}")
+	var crash string
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for line := range proxy.log {
+			if line["level"] == nil && len(crash) < 200 {
+				crash += fmt.Sprintln(line["msg"])
+			}
+		}
+	})
+	readCrash := func() string {
+		_ = proxy.command.Process.Kill()
+		reading.Wait()
+		return crash
+	}
+	t.Cleanup(func() { t.Log(readCrash()) })
+	return floodedProxy{s, proxy.command.Process.Pid, readCrash}
+}
+
+// capMemory makes the kernel refuse writable memory beyond a size. That is stricter than a container's limit, because
+// it also counts pages that were never used or have been returned.
+func (s floodedProxy) capMemory(size uint64) {
+	require.NoError(s.t, unix.Prlimit(s.pid, unix.RLIMIT_DATA, &unix.Rlimit{Cur: size, Max: size}, nil))
+}
+
+// The short run only reads the kernel's record of the peak resident memory. The full run also enforces the cap.
+func TestMemoryStaysUnder512MiB(t *testing.T) {
+	program, floods := servertest.Build(t), listCostlyBodies()
 	mixed := slices.Concat(slices.Collect(maps.Values(floods))...)
+	t.Run("mixed", func(t *testing.T) { startForFlood(t, program).checkFlood(t, "mixed", mixed) })
 	if testing.Short() {
-		clear(floods)
+		return
 	}
-	floods["mixed"] = mixed
 	for name, bodies := range floods {
-		var flood errgroup.Group
-		ended := make(chan struct{}, 500)
-		for i := range cap(ended) {
-			flood.Go(func() error {
-				defer func() { ended <- struct{}{} }()
-				return s.sendCostlyBody(fmt.Sprint(name, i), bodies[i%len(bodies)])
-			})
-		}
-		<-ended
-		payment := s.postAsAnn("/pay", name, `{"amount":1}`)
-		for began := time.Now(); payment.status == http.StatusServiceUnavailable && time.Since(began) < patience; {
-			require.NotContains(t, payment.body, "memory", "only a slow database may delay an ordinary payment")
-			time.Sleep(100 * time.Millisecond)
-			payment = s.postAsAnn("/pay", name, `{"amount":1}`)
-		}
-		require.NoError(t, flood.Wait(), name)
-		require.Equal(t, http.StatusCreated, payment.status, name)
-		status, err := process.NewStatus()
-		require.NoError(t, err)
-		t.Logf("peak after %s: %d MiB", name, status.VmHWM>>20)
-		require.Positive(t, status.VmHWM)
-		require.Less(t, status.VmHWM, uint64(512<<20), name)
+		t.Run(name, func(t *testing.T) {
+			s := startForFlood(t, program)
+			s.capMemory(512 << 20)
+			s.checkFlood(t, name, bodies)
+		})
 	}
+	t.Run("a far lower cap ends the proxy", func(t *testing.T) {
+		s := startForFlood(t, program)
+		s.capMemory(16 << 20)
+		for i, body := range mixed {
+			_ = s.sendCostlyBody(fmt.Sprint(i), body)
+		}
+		require.NotEmpty(t, s.readCrash())
+	})
+}
+
+// checkFlood sends 500 bodies at once, and an ordinary payment among them.
+func (s floodedProxy) checkFlood(t *testing.T, name string, bodies []costlyBody) {
+	var flood errgroup.Group
+	ended := make(chan struct{}, 500)
+	for i := range cap(ended) {
+		flood.Go(func() error {
+			defer func() { ended <- struct{}{} }()
+			return s.sendCostlyBody(fmt.Sprint(name, i), bodies[i%len(bodies)])
+		})
+	}
+	<-ended
+	payment := s.postAsAnn("/pay", name, `{"amount":1}`)
+	for began := time.Now(); payment.status == http.StatusServiceUnavailable && time.Since(began) < patience; {
+		require.NotContains(t, payment.body, "memory", "only a slow database may delay an ordinary payment")
+		time.Sleep(100 * time.Millisecond)
+		payment = s.postAsAnn("/pay", name, `{"amount":1}`)
+	}
+	require.NoError(t, flood.Wait(), name)
+	require.Equal(t, http.StatusCreated, payment.status, name)
+	process, err := procfs.NewProc(s.pid)
+	require.NoError(t, err)
+	status, err := process.NewStatus()
+	require.NoError(t, err)
+	t.Logf("peak of %s: %d MiB resident, %d MiB mapped", name, status.VmHWM>>20, status.VmData>>20)
+	require.Positive(t, status.VmHWM)
+	require.Less(t, status.VmHWM, uint64(512<<20), name)
 }
 
 // sendCostlyBody sends a body on a connection of its own.
@@ -109,7 +165,7 @@ func (s *setup) sendCostlyBody(key string, body costlyBody) error {
 		return err
 	}
 	request.Header = http.Header{"Idempotency-Key": {key}, "Authorization": {"bob"}, "Content-Encoding": {body.coding}}
-	response, err := (&http.Client{Transport: transport, Timeout: patience}).Do(request)
+	response, err := (&http.Client{Transport: transport, Timeout: 2 * patience}).Do(request)
 	if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, net.ErrClosed) {
 		return nil // while the database is behind, the proxy refuses a request without reading its body
 	}

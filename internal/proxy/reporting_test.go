@@ -83,6 +83,7 @@ func TestConnectionIsNotReusedAfter500(t *testing.T) {
 func TestSmallBodiesPassWhenMemoryIsUsedUp(t *testing.T) {
 	t.Parallel()
 	s, _ := serveHandler(t, "defaults: {fingerprint: json}", acceptPayment)
+	s.handler.SetQueueLimits(time.Millisecond, 0)
 	large := strings.Repeat("x", 1<<20)
 	require.Equal(t, http.StatusCreated, s.postAsAnn("/pay", "large", large).status)
 	require.Equal(t, "key_reused", s.postAsAnn("/pay", "large", large[1:]).code())
