@@ -118,6 +118,6 @@ func printReport(out io.Writer, report doctor.Report, isComplete bool) error {
 	if isComplete && report.Healthy() {
 		fmt.Fprintf(&text, "\n%s\n", p.Paint(terminal.Green, "nothing has to be done"))
 	}
-	_, err := io.WriteString(out, text.String())
+	_, err := io.WriteString(out, terminal.FitLines(out, text.String()))
 	return err
 }

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -13,7 +14,7 @@ import (
 
 // reconcile makes all unresolved attempts due, and runs payonce reconcile without any of the server's flags. It passes
 // the providers' settings in environment variables, so the calling test cannot be parallel.
-func (s *shop) reconcile() {
+func (s *shop) reconcile() string {
 	s.t.Helper()
 	for name, value := range s.providers {
 		s.t.Setenv(name, value)
@@ -21,6 +22,20 @@ func (s *shop) reconcile() {
 	run(s.t, s.db.Conn(s.t), `UPDATE payments.movements SET due_at = now() WHERE due_at IS NOT NULL`)
 	text, code := command(s.t, "", "reconcile", "--database-url", s.db.URL)
 	require.Zero(s.t, code, text)
+	return text
+}
+
+func TestReconcileReportsDisputes(t *testing.T) {
+	s := newShop(t, pspsim.BuyerAtOnce)
+	stop, err := s.serve()
+	require.NoError(t, err)
+	s.expect(http.StatusCreated, "/v1/charges", "charge", cardCharge("order1"))
+	require.NoError(t, stop())
+	dispute := `{"provider":"stripe","action":"dispute","out_trade_no":"` + s.simulator.Ledger()[0].OutTradeNo + `"}`
+	s.simulator.Handler().ServeHTTP(httptest.NewRecorder(),
+		httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/buyer", strings.NewReader(dispute)))
+	require.Regexp(t, `^dispute events recorded: [12]; see payonce cases list\n$`, s.reconcile())
+	require.Equal(t, "nothing is due\n", s.reconcile())
 }
 
 func TestReconcileKeepsTheTTLOfAKey(t *testing.T) {

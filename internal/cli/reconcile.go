@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -49,8 +50,8 @@ they are its simulated ones.`,
 			defer done()
 			round := reconciler.New(service, nil, api.Stored, newWarningLog())
 			found, err := round.Once(cmd.Context())
-			round.CheckDisputes(cmd.Context(), 0)
-			return errors.Join(printInquiries(cmd, found), err, service.CheckWorkers())
+			disputes := round.CheckDisputes(cmd.Context(), 0)
+			return errors.Join(printInquiries(cmd, found, disputes), err, service.CheckWorkers())
 		},
 	}
 	s.databaseFlags(cmd.Flags())
@@ -130,17 +131,24 @@ func lineOf(inquiry payments.Inquiry) inquiryLine {
 	return inquiryLine{Merchant: m.Merchant, OrderID: m.OrderID, ID: m.ID, Provider: m.Provider, Status: m.Status, Key: inquiry.Outcome}
 }
 
-func printInquiries(cmd *cobra.Command, found []payments.Inquiry) error {
+func printInquiries(cmd *cobra.Command, found []payments.Inquiry, disputes int) error {
 	var lines []inquiryLine
 	var rows [][]string
 	for _, inquiry := range found {
 		l := lineOf(inquiry)
 		lines, rows = append(lines, l), append(rows, []string{l.OrderID, l.ID, l.Provider, string(l.Status), string(l.Key), l.Merchant})
 	}
+	summary := "nothing is due"
+	if disputes > 0 {
+		summary = fmt.Sprintf("dispute events recorded: %d; see payonce cases list", disputes)
+	}
 	if len(lines) == 0 {
-		return printRecords(cmd, lines, printLine("nothing is due"))
+		return printRecords(cmd, lines, printLine(summary))
 	}
 	return printRecords(cmd, lines, func(out io.Writer) error {
+		if disputes > 0 {
+			cmd.PrintErrln(summary) // a script that reads the table gets only rows
+		}
 		return terminal.PrintTable(out, terminal.NewPainter(out), "ORDER\tCHARGE OR REFUND\tPROVIDER\tSTATUS\tKEY\tMERCHANT",
 			rows)
 	})

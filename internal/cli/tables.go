@@ -96,7 +96,7 @@ func printKeyTimeline(out io.Writer, story operator.KeyTimeline) error {
 			terminal.Sanitize(key.RequestPath), key.Fence, age(key.Age),
 			at(key.LeaseUntil), at(key.ExpiresAt))
 	}
-	text += describeTrace(story)
+	text = terminal.FitLines(out, text) + describeTrace(story)
 	if len(story.Orders) > 0 {
 		text += "order " + terminal.Sanitize(strings.Join(story.Orders, ", ")) + "\n"
 	}
@@ -123,7 +123,7 @@ func printOrder(out io.Writer, v i18n.Locale, order operator.Order) error {
 				p.Paint(terminal.Red, "open case"), c.ID, terminal.Sanitize(advice.Happened), terminal.Sanitize(advice.ToDo))
 		}
 	}
-	if _, err := io.WriteString(out, text); err != nil {
+	if _, err := io.WriteString(out, terminal.FitLines(out, text)); err != nil {
 		return err
 	}
 	if err := printMovements(out, p, append(order.Charges, order.Refunds...)); err != nil {

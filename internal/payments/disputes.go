@@ -25,7 +25,8 @@ SELECT number, dispute_id FROM payments.list_open_disputes(p_account => $1::text
 
 // CheckDisputes asks the providers about disputes, and applies what their webhooks should have reported. It skips an
 // account whose last check, by any server, began within the given time. An account that fails does not stop the others.
-func (s *Service) CheckDisputes(ctx context.Context, unlessWithin time.Duration) error {
+// It returns how many of the reports were new.
+func (s *Service) CheckDisputes(ctx context.Context, unlessWithin time.Duration) (recorded int, err error) {
 	var failures []error
 	for _, account := range slices.Sorted(maps.Keys(s.accounts.Load().byName)) {
 		for _, provider := range s.ProvidersOf(account) {
@@ -33,12 +34,12 @@ func (s *Service) CheckDisputes(ctx context.Context, unlessWithin time.Duration)
 			if !hasDisputes {
 				continue
 			}
-			if err := (disputeCheck{s, reader, account, provider}).run(ctx, unlessWithin); err != nil {
+			if err := (disputeCheck{s, reader, account, provider, &recorded}).run(ctx, unlessWithin); err != nil {
 				failures = append(failures, fmt.Errorf("%s, account %q: %w", provider, account, err))
 			}
 		}
 	}
-	return errors.Join(failures...)
+	return recorded, errors.Join(failures...)
 }
 
 // disputeCheck is the check of one provider account.
@@ -46,6 +47,7 @@ type disputeCheck struct {
 	service           *Service
 	reader            psp.DisputeReader
 	account, provider string
+	recorded          *int
 }
 
 func (c disputeCheck) run(ctx context.Context, unlessWithin time.Duration) error {
@@ -101,6 +103,9 @@ func (c disputeCheck) apply(ctx context.Context, n psp.Notification) error {
 	effect, err := c.service.ApplyNotification(ctx, c.account, c.provider, n)
 	if err == nil && !effect.Acknowledged() {
 		return fmt.Errorf("event %s has to wait for an unresolved attempt", n.Key)
+	}
+	if n.Event != psp.EventOther && (effect == Applied || effect == Recorded) {
+		*c.recorded++
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package terminal
 import (
 	"io"
 	"os"
+	"regexp"
 
 	"golang.org/x/term"
 )
@@ -18,6 +19,8 @@ const (
 	Yellow Colour = "33"
 	Green  Colour = "32"
 )
+
+var colourCode = regexp.MustCompile(`\x1b\[\d\dm`)
 
 // Painter colours text. A false painter leaves the text plain.
 type Painter bool

@@ -25,9 +25,9 @@ func MeasureWidth(out io.Writer) int {
 	return 0
 }
 
-// MeasureText counts the columns that text takes. A Chinese character takes two.
+// MeasureText counts the columns that text takes. A Chinese character takes two, and a colour none.
 func MeasureText(text string) (columns int) {
-	for _, r := range text {
+	for _, r := range colourCode.ReplaceAllString(text, "") {
 		columns++
 		if kind := width.LookupRune(r).Kind(); kind == width.EastAsianWide || kind == width.EastAsianFullwidth {
 			columns++
@@ -57,6 +57,20 @@ func WrapText(text string, indent, columns int) string {
 		used += size
 	}
 	return out.String()
+}
+
+// FitLines wraps each line that is wider than the terminal, and indents its continuation. It changes nothing if the
+// output is not a terminal.
+func FitLines(out io.Writer, text string) string {
+	lines, columns := strings.Split(text, "\n"), MeasureWidth(out)
+	for i, line := range lines {
+		if MeasureText(line) > columns {
+			words := strings.TrimLeft(line, " ")
+			indent := len(line) - len(words)
+			lines[i] = line[:indent] + WrapText(words, max(indent, 2), columns)
+		}
+	}
+	return strings.Join(lines, "\n")
 }
 
 // Sanitize quotes untrusted text that is not safe to print on a terminal.

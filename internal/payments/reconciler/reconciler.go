@@ -83,10 +83,12 @@ func (r *Reconciler) watchDisputes(ctx context.Context) {
 }
 
 // CheckDisputes runs Service.CheckDisputes, and logs a failure.
-func (r *Reconciler) CheckDisputes(ctx context.Context, unlessWithin time.Duration) {
-	if err := r.service.CheckDisputes(ctx, unlessWithin); err != nil && ctx.Err() == nil {
+func (r *Reconciler) CheckDisputes(ctx context.Context, unlessWithin time.Duration) (recorded int) {
+	recorded, err := r.service.CheckDisputes(ctx, unlessWithin)
+	if err != nil && ctx.Err() == nil {
 		r.log.WarnContext(ctx, "could not ask a provider about disputes, will retry", "error", err)
 	}
+	return recorded
 }
 
 func (r *Reconciler) recoverLost(ctx context.Context) {

@@ -54,6 +54,13 @@ func TestDisputeAboveThePaymentIsNoDoubleRefund(t *testing.T) {
 	p.expectCases()
 }
 
+func (p *purchase) checkDisputes(unlessWithin time.Duration) int {
+	p.t.Helper()
+	recorded, err := p.service.CheckDisputes(p.t.Context(), unlessWithin)
+	require.NoError(p.t, err)
+	return recorded
+}
+
 func TestDisputeEndsWithoutItsWebhook(t *testing.T) {
 	t.Parallel()
 	steps := map[string][2]string{"stripe": {"dispute", "dispute_won"}, "2c2p": {"chargeback", "chargeback_rejected"}}
@@ -61,12 +68,12 @@ func TestDisputeEndsWithoutItsWebhook(t *testing.T) {
 		p.simulator.SetListLag("stripe", time.Hour) // The list of events does not help.
 		p.complete()
 		p.actAndReport(steps[p.provider][0])
-		require.NoError(t, p.service.CheckDisputes(t.Context(), time.Hour))
+		require.Zero(t, p.checkDisputes(time.Hour))
 		p.act(steps[p.provider][1])
-		require.NoError(t, p.service.CheckDisputes(t.Context(), time.Hour))
+		require.Zero(t, p.checkDisputes(time.Hour))
 		p.expectCases("dispute") // The next check is not due yet.
 
-		require.NoError(t, p.service.CheckDisputes(t.Context(), 0))
+		require.Equal(t, 1, p.checkDisputes(0))
 		p.expectCases()
 		p.deliver(p.takeWebhooks())
 		p.expectEvents("dispute_won", 1)
@@ -79,11 +86,13 @@ func TestStripeDisputeNeedsNoWebhookAtAll(t *testing.T) {
 	p := newPurchase(t, stripeElement)
 	p.complete()
 	p.fail("query", "error_before", 1)
-	require.Error(t, p.service.CheckDisputes(t.Context(), 0))
+	_, err := p.service.CheckDisputes(t.Context(), 0)
+	require.Error(t, err)
 	require.Zero(t, p.sum("SELECT count(listed_until) FROM payments.dispute_checks"))
 	for _, step := range [][]string{{"fraud_warning", "fraud_warning"}, {"dispute", "dispute"}, {"dispute_lost"}, {"dispute_won"}} {
 		p.act(step[0])
-		require.NoError(t, p.service.CheckDisputes(t.Context(), 0))
+		require.Positive(t, p.checkDisputes(0))
+		require.Zero(t, p.checkDisputes(0))
 		p.expectCases(step[1:]...)
 	}
 	require.Equal(t, []string{"dispute_opened", "dispute_lost", "dispute_won"}, p.dispute("order1").told)
