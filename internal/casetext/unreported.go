@@ -25,7 +25,8 @@ var UnreportedChanges = []UnreportedChange{
 				"如果已经退款给买家，请勿再付款。此前登记过的线下退款请重新登记，否则请关闭本事项。",
 		},
 	},
-	{What: "Repeat manual actions: resolving cases, resolving or releasing idempotency keys, and ending charges."},
+	{What: "Repeat manual actions: resolving cases; resolving, releasing or forgetting idempotency keys; " +
+		"and ending charges."},
 	{What: "Repeat order cancellations."},
 	{What: "Resend each refund, unless you have repaid the buyer in another way. Use the same amount, and the same key or refund_id. " +
 		"Refunds at Stripe and 2C2P can get 503 for 10 minutes."},

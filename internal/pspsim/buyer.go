@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/config/units"
 )
 
 // Buyer is how the simulated buyer behaves.
@@ -242,9 +243,9 @@ func (s *Simulator) postClock(w http.ResponseWriter, r *http.Request) {
 	if !readJSON(w, r, &request) {
 		return
 	}
-	passed, err := time.ParseDuration(request.Pass)
+	passed, err := units.ParseDuration(request.Pass)
 	if err != nil || passed < 0 {
-		refuse(w, http.StatusBadRequest, fmt.Errorf("pass is %q; it must be a time such as 2h10m", request.Pass))
+		refuse(w, http.StatusBadRequest, fmt.Errorf("pass is %q; it must be a time such as 2h10m or 3d", request.Pass))
 		return
 	}
 	writeJSON(w, http.StatusOK, map[string]string{"ahead": s.Pass(passed).String()})

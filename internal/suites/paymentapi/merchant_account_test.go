@@ -72,3 +72,32 @@ func TestRenewalKeepsItsKeyUnlessTheCardIsAtFault(t *testing.T) {
 	p.expect(p.tap("k1"), http.StatusCreated, "status", "succeeded")
 	p.expectLedger("charge 1000")
 }
+
+// Stripe and 2C2P cannot decline a buyer while they create a payment page or form.
+func TestDeclineFaultDeclinesWhereTheProviderCan(t *testing.T) {
+	t.Parallel()
+	declining := []payMethod{alipayQR, alipayCode, wechatQR, wechatH5, wechatCode, stripeVisa}
+	forEachMethod(t, declining, func(_ *testing.T, p *purchase) {
+		p.rejectNextCharge("")
+		p.expect(p.tap("k1"), http.StatusPaymentRequired, "code", "charge_declined")
+		p.expectLedger()
+	})
+	forEachMethod(t, []payMethod{stripeElement, stripeCheckout, twoctwopHosted}, func(_ *testing.T, p *purchase) {
+		p.rejectNextCharge("")
+		p.expect(p.tap("k1"), http.StatusBadGateway, "code", "provider_rejected")
+		p.expect(p.tap("k1"), http.StatusCreated)
+	})
+}
+
+// WeChat Pay documents RULE_LIMIT as a limit on the frequency of requests.
+func TestRuleLimitBlamesNeitherBuyerNorAccount(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{wechatQR, wechatCode}, func(t *testing.T, p *purchase) {
+		for _, code := range []string{"RULE_LIMIT", "RULELIMIT"} {
+			p.rejectNextCharge(code)
+			p.expect(p.tap("k1"), http.StatusBadGateway, "provider_code", code, "retry", "same_key")
+		}
+		require.NotRegexp(t, `payonce_account_refusals_total\S+ [1-9]`, p.get("/metrics").body)
+		p.expect(p.tap("k1"), http.StatusCreated)
+	})
+}
