@@ -26,6 +26,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/payonce/payonce/internal/testkit/servertest"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 type costlyBody struct {
@@ -105,7 +106,9 @@ func (s floodedProxy) capMemory(size uint64) {
 func TestMemoryStaysUnder512MiB(t *testing.T) {
 	program, floods := servertest.Build(t), listCostlyBodies()
 	mixed := slices.Concat(slices.Collect(maps.Values(floods))...)
-	t.Run("mixed", func(t *testing.T) { startForFlood(t, program).checkFlood(t, "mixed", mixed) })
+	if tier.Includes(true) {
+		t.Run("mixed", func(t *testing.T) { startForFlood(t, program).checkFlood(t, "mixed", mixed) })
+	}
 	if testing.Short() {
 		return
 	}
