@@ -46,8 +46,8 @@ func TestGoFromACloneAndAModuleArchive(t *testing.T) {
 	p := newProject(t)
 	p.clone()
 	p.write("main.go", p.readBlock(page, " added\n"))
-	install := "\n" + p.readBlock(page, " install\n") + "go build"
-	p.run(`go mod init shop; CLONE=../payonce
+	install := "\n" + regexp.MustCompile("go get .*").ReplaceAllString(p.readBlock(page, " install\n"), "") + "go build"
+	p.run(`export GOVCS='*:off'; go mod init shop; CLONE=../payonce
 		` + regexp.MustCompile("CLONE").ReplaceAllString(p.readSpan(page, "go mod edit"), "$$CLONE") + install)
 	p.checkReadmeApp(page, "exec ./shop")
 

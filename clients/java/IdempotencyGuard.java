@@ -1247,6 +1247,7 @@ public class IdempotencyGuard implements Filter {
      * <li>If a statement has run and the isolation level is READ COMMITTED, the guard commits the claim on its own pool.
      * <li>If a statement has run and the level is higher, the transaction already has its snapshot, and would not see a new claim. The guard rolls it
      * back, claims on its own pool, and begins it again. If the transaction cannot be restarted, the guard takes a {@link KeyLock} instead.
+     * A lock cannot store a note, so a request with one is then refused.
      * </ul>
      */
     private static final class DatabaseAttempt extends Attempt {
