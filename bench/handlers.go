@@ -43,7 +43,7 @@ func startHandlers(ctx context.Context, databaseURL string) (*handlers, error) {
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
 	}
-	process := exec.CommandContext(ctx, program, "handlers")
+	process := exec.CommandContext(ctx, program, "handlers") //nolint:gosec // this same program
 	process.Env, process.Stderr = append(os.Environ(), databaseVariable+"="+databaseURL), os.Stderr
 	alive, err := process.StdinPipe()
 	if err != nil {
