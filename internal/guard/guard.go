@@ -86,7 +86,7 @@ const (
 // Statements lists the statements that a guarded request runs, so that they can
 // be prepared on each new connection.
 func Statements() []string {
-	return []string{claimSQL, completeSQL, releaseSQL, extendSQL, abandonSQL, openSQL, closeSQL, openSet.SQL, closeSet.SQL}
+	return []string{claimSQL, completeSQL, releaseSQL, extendSQL, abandonSQL, openSQL, storeSQL, closeSQL, openSet.SQL, closeSet.SQL}
 }
 
 // Claim calls guard.claim.
