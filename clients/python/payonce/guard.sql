@@ -3597,7 +3597,7 @@ DECLARE
     v_match   jsonb := guard.read_note(coalesce(p_match, '{}'), 'p_match');
     v_now     timestamptz := clock_timestamp();
     v_schema  text;
-    v_skipped text[] := '{}';
+    v_skipped text[] := ARRAY[]::text[];
     v_scope   text;
     v_key     text;
     v_seen    guard.idempotency_keys;
