@@ -23,11 +23,18 @@ func TestCheckInstallationFindsEachProblemAndItsRemedyWorks(t *testing.T) {
 		{"grants_missing", "REVOKE EXECUTE ON FUNCTION guard.close_request FROM payonce_app", ""},
 		{"keys_unlogged", "ALTER TABLE guard.idempotency_keys SET UNLOGGED", ""},
 		{"indexes_missing", "DROP INDEX guard.idempotency_keys_expiry", ""},
+		{"primary_key_missing", "ALTER TABLE guard.idempotency_keys DROP CONSTRAINT idempotency_keys_pkey", ""},
+		{"primary_key_missing", "ALTER TABLE guard.renewals DROP CONSTRAINT renewals_pkey", ""},
 		{"open_to_public", "GRANT DELETE ON guard.idempotency_keys TO PUBLIC",
+			"REVOKE ALL ON guard.idempotency_keys FROM PUBLIC"},
+		{"open_to_public", "GRANT SELECT (response_body) ON guard.idempotency_keys TO PUBLIC",
 			"REVOKE ALL ON guard.idempotency_keys FROM PUBLIC"},
 		{"not_purged", "SELECT guard.once('s', 'k'); UPDATE guard.idempotency_keys SET " + longAgo,
 			"SELECT guard.purge_expired()"},
 	} {
+		if pgtest.OnCitus() && strings.HasPrefix(test.damage, "GRANT SELECT (") {
+			continue // Citus has no grants on columns.
+		}
 		pgtest.RunScript(t, owner, test.damage)
 		require.Equal(t, []string{test.code}, rows(t, app, "SELECT code"+problems))
 		if test.repair == "" {

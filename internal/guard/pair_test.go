@@ -79,6 +79,19 @@ func TestPairReplaysTextExactly(t *testing.T) {
 	require.Equal(t, `{"Content-Type": "application/json", "Idempotency-Replayed": "true"}`, c.start("201")["headers"])
 }
 
+func TestPairStoresHeadersAsStrings(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	for given, want := range map[string]string{
+		`{"A": 1, "B": ["x", "y"], "C": null, "D": [], "E": "z"}`: `{"A": "1", "B": "x, y", "E": "z"`,
+		`{"A": ["x"]}`: `{"A": "x"`,
+	} {
+		require.Equal(t, want+"}", c.finish(c.start(given), "201, '', '"+given+"'")["headers"])
+		require.Equal(t, want+`, "Idempotency-Replayed": "true"}`, c.start(given)["headers"])
+	}
+	require.Equal(t, "{}", c.finish(c.start("k"), `201, '', '{"A": null}'`)["headers"])
+}
+
 func TestPairRefusesWithReadyResponses(t *testing.T) {
 	t.Parallel()
 	c := newPairCaller(t)

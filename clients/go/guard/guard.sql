@@ -947,6 +947,7 @@ DECLARE
     v_indexes text := (SELECT string_agg(m.m || ';', ' ') FROM guard.missing_indexes() AS m);
     v_denied  text[];
     v_open    text[];
+    v_keyless text;
     v_expired timestamptz;
 BEGIN
     SELECT array_agg(a.name ORDER BY a.name) INTO v_denied
@@ -961,7 +962,15 @@ BEGIN
             UNION ALL
             SELECT c.relname::text FROM pg_class AS c
              WHERE c.relnamespace = c_schema::regnamespace AND c.relkind = 'r'
-               AND has_table_privilege('public', c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE')) AS o (name);
+               AND (has_table_privilege('public', c.oid, 'DELETE, TRUNCATE')
+                    OR has_any_column_privilege('public', c.oid, 'SELECT, INSERT, UPDATE'))) AS o (name);
+    -- A restore adds primary keys last, so an interrupted one leaves tables that look complete.
+    SELECT string_agg(format('ALTER TABLE guard.%I ADD PRIMARY KEY (%s);', t.name, t.columns), ' ') INTO v_keyless
+      FROM (VALUES ('idempotency_keys', 'scope, key'), ('renewals', 'scope, key, fence'),
+                   ('dropped_doubts', 'scope, key, fence'), ('operator_log', 'scope, key, fence'),
+                   ('continuity', 'only_row')) AS t (name, columns)
+     WHERE NOT EXISTS (SELECT FROM pg_index AS i
+                        WHERE i.indrelid = to_regclass(format('guard.%I', t.name)) AND i.indisprimary);
     -- Without its index, this query would read the whole table.
     IF v_indexes IS NULL THEN
         SELECT min(k.expires_at) INTO v_expired
@@ -980,6 +989,9 @@ BEGIN
          format('PUBLIC has privileges on %s of the guard''s objects, such as guard.%s.',
                 cardinality(v_open), v_open[1]),
          'Run the guard''s install script again.'),
+        (v_keyless IS NOT NULL, 'primary_key_missing', 'error',
+         'A table of the guard has no primary key, so calls that write to it can fail.',
+         'Run as the owner: ' || v_keyless),
         (current_setting('synchronous_commit') = 'off', 'synchronous_commit_off', 'warning',
          'synchronous_commit is off, so a crash can lose a claim, and its retry then charges again.',
          'Set synchronous_commit = on for the connections that call the guard.'),
@@ -1010,7 +1022,7 @@ $function$;
 COMMENT ON FUNCTION guard.check_installation(text) IS
 'Returns one row for each problem of this installation, with its remedy. It checks the settings of the current session,
 and the grants of p_role, which is the caller by default. The codes, by severity:
-  error    grants_missing, open_to_public
+  error    grants_missing, open_to_public, primary_key_missing
   warning  synchronous_commit_off, fsync_off, full_page_writes_off, keys_unlogged, indexes_missing, purge_job_failing,
            not_purged (a key expired more than two days ago)';
 
@@ -2603,6 +2615,16 @@ BEGIN
     -- The work is already done, so accept every spelling of "nothing". PHP encodes an empty map as [].
     status := p_status;
     headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
+    -- A package replays only strings, and many frameworks keep a header's value as a list or a number.
+    IF (CASE WHEN jsonb_typeof(headers::jsonb) = 'object'
+             THEN EXISTS (SELECT FROM jsonb_each(headers::jsonb) AS h WHERE jsonb_typeof(h.value) <> 'string') END)
+    THEN
+        SELECT coalesce(jsonb_object_agg(h.key, j.joined)::text, '{}') INTO headers
+          FROM jsonb_each(headers::jsonb) AS h,
+               LATERAL (SELECT string_agg(e.value, ', ')
+                          FROM jsonb_array_elements_text('[]' || h.value) AS e) AS j (joined)
+         WHERE j.joined IS NOT NULL;
+    END IF;
     body := coalesce(p_body, '');
     -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
     IF guard.classify_result(p_result, p_status, false) = 'success' THEN
@@ -2626,8 +2648,9 @@ $function$;
 
 COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
 'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
-transaction that writes the work''s rows. p_headers is a JSON object of strings. p_result is that of close_request: by
-default, a success or a decline is stored, and a 5xx leaves the key in doubt.
+transaction that writes the work''s rows. p_headers is a JSON object. Its numbers become strings, its lists are joined
+with commas, and its nulls are left out. p_result is that of close_request: by default, a success or a decline is
+stored, and a 5xx leaves the key in doubt.
 A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
 stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
 

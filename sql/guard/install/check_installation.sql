@@ -14,6 +14,7 @@ DECLARE
     v_indexes text := (SELECT string_agg(m.m || ';', ' ') FROM guard.missing_indexes() AS m);
     v_denied  text[];
     v_open    text[];
+    v_keyless text;
     v_expired timestamptz;
 BEGIN
     SELECT array_agg(a.name ORDER BY a.name) INTO v_denied
@@ -28,7 +29,15 @@ BEGIN
             UNION ALL
             SELECT c.relname::text FROM pg_class AS c
              WHERE c.relnamespace = c_schema::regnamespace AND c.relkind = 'r'
-               AND has_table_privilege('public', c.oid, 'SELECT, INSERT, UPDATE, DELETE, TRUNCATE')) AS o (name);
+               AND (has_table_privilege('public', c.oid, 'DELETE, TRUNCATE')
+                    OR has_any_column_privilege('public', c.oid, 'SELECT, INSERT, UPDATE'))) AS o (name);
+    -- A restore adds primary keys last, so an interrupted one leaves tables that look complete.
+    SELECT string_agg(format('ALTER TABLE guard.%I ADD PRIMARY KEY (%s);', t.name, t.columns), ' ') INTO v_keyless
+      FROM (VALUES ('idempotency_keys', 'scope, key'), ('renewals', 'scope, key, fence'),
+                   ('dropped_doubts', 'scope, key, fence'), ('operator_log', 'scope, key, fence'),
+                   ('continuity', 'only_row')) AS t (name, columns)
+     WHERE NOT EXISTS (SELECT FROM pg_index AS i
+                        WHERE i.indrelid = to_regclass(format('guard.%I', t.name)) AND i.indisprimary);
     -- Without its index, this query would read the whole table.
     IF v_indexes IS NULL THEN
         SELECT min(k.expires_at) INTO v_expired
@@ -47,6 +56,9 @@ BEGIN
          format('PUBLIC has privileges on %s of the guard''s objects, such as guard.%s.',
                 cardinality(v_open), v_open[1]),
          'Run the guard''s install script again.'),
+        (v_keyless IS NOT NULL, 'primary_key_missing', 'error',
+         'A table of the guard has no primary key, so calls that write to it can fail.',
+         'Run as the owner: ' || v_keyless),
         (current_setting('synchronous_commit') = 'off', 'synchronous_commit_off', 'warning',
          'synchronous_commit is off, so a crash can lose a claim, and its retry then charges again.',
          'Set synchronous_commit = on for the connections that call the guard.'),
@@ -77,6 +89,6 @@ $function$;
 COMMENT ON FUNCTION guard.check_installation(text) IS
 'Returns one row for each problem of this installation, with its remedy. It checks the settings of the current session,
 and the grants of p_role, which is the caller by default. The codes, by severity:
-  error    grants_missing, open_to_public
+  error    grants_missing, open_to_public, primary_key_missing
   warning  synchronous_commit_off, fsync_off, full_page_writes_off, keys_unlogged, indexes_missing, purge_job_failing,
            not_purged (a key expired more than two days ago)';

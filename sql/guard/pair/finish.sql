@@ -24,6 +24,16 @@ BEGIN
     -- The work is already done, so accept every spelling of "nothing". PHP encodes an empty map as [].
     status := p_status;
     headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
+    -- A package replays only strings, and many frameworks keep a header's value as a list or a number.
+    IF (CASE WHEN jsonb_typeof(headers::jsonb) = 'object'
+             THEN EXISTS (SELECT FROM jsonb_each(headers::jsonb) AS h WHERE jsonb_typeof(h.value) <> 'string') END)
+    THEN
+        SELECT coalesce(jsonb_object_agg(h.key, j.joined)::text, '{}') INTO headers
+          FROM jsonb_each(headers::jsonb) AS h,
+               LATERAL (SELECT string_agg(e.value, ', ')
+                          FROM jsonb_array_elements_text('[]' || h.value) AS e) AS j (joined)
+         WHERE j.joined IS NOT NULL;
+    END IF;
     body := coalesce(p_body, '');
     -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
     IF guard.classify_result(p_result, p_status, false) = 'success' THEN
@@ -47,7 +57,8 @@ $function$;
 
 COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
 'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
-transaction that writes the work''s rows. p_headers is a JSON object of strings. p_result is that of close_request: by
-default, a success or a decline is stored, and a 5xx leaves the key in doubt.
+transaction that writes the work''s rows. p_headers is a JSON object. Its numbers become strings, its lists are joined
+with commas, and its nulls are left out. p_result is that of close_request: by default, a success or a decline is
+stored, and a 5xx leaves the key in doubt.
 A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
 stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
