@@ -22,7 +22,9 @@ var foreignSegments = []struct {
 	{regexp.MustCompile(`^(?:<(?:\w+:)?(\w+)>|\[(\w+)\]|\$\{(\w+)\}|\(\?P?<(\w+)>.*\)\$?)$`), "{$1$2$3$4}"},
 	// Only the names of IDs count after a dollar sign, because OData and FHIR have literals such as $batch and $submit.
 	{regexp.MustCompile(`^\$((?:\w+_)?(?i:id|uuid|slug|no|number)|\w+(?:Id|ID|Uuid|Slug|No|Number))$`), "{$1}"},
-	{regexp.MustCompile(`^\{(\w+):(?:int|long|float|str|string|slug|alpha|uuid|guid)\}$`), "{$1}"},
+	{regexp.MustCompile(`^\{(\w+):(?:int|long|float|str|string|slug|alpha|uuid|guid)\??\}$`), "{$1}"},
+	// JAX-RS ignores spaces after the colon. Here they belong to the regular expression, which then needs a space in the path.
+	{regexp.MustCompile(`^\{ *(\w+) *: +([^ ?*{].*?) *\}$`), "{$1:$2}"},
 	{regexp.MustCompile(`^(?:\*|\(?(?:\\[dw]|\[.+\])[+*]\)?\$?)$`), "{id}"},
 	{regexp.MustCompile(`^([\w-]+)\.?\*$`), "$1{rest:.*}"},
 	{regexp.MustCompile(`^([\w-]*)(?:\$|\(\.:format\)|\?\w+=.*)$`), "$1"},

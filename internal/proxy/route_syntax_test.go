@@ -19,7 +19,10 @@ func TestRoutesInAnotherSyntax(t *testing.T) {
 		"/o/{id}/pay": {
 			"/o/:id/pay", "/o/*/pay", "/o/<id>/pay", "/o/<int:id>/pay", "/o/[id]/pay", "/o/${id}/pay", "/o/{id:int}/pay",
 			`/o/:id(\d+)/pay`, `/o/(\d+)/pay$`, "/o/[^/]+/pay", "/o/(?P<id>[^/]+)/pay", "/o/:id/pay(.:format)", "/o/$id/pay",
+			"/o/{id:int?}/pay",
 		},
+		`/o/{id:\d+}/pay`: {`/o/{id: \d+}/pay`, `/o/{id : \d+}/pay`},
+
 		"/o/{rest:.*}": {"/o/*", "/o/**", "/o/.*", "/o/*rest", "/o/<path:rest>", "/o/[...rest]", "/o/{rest:path}"},
 		"/o{rest:.*}":  {"/o*"},
 		"/o":           {"/o?action=pay", "/o ", "/o\n"},
@@ -41,6 +44,7 @@ func TestRoutesInAnotherSyntax(t *testing.T) {
 	for _, path := range []string{
 		"/", "/v1/orders:cancel", "/v1/{id}:cancel", "/$batch", "/Orders({id})/Pay", "/{id:[0-9]{3}}", "/{a:x/.*/y}", "/支付",
 		"/v1/{name=*}:cancel", "/100%", "/a%2Fb/{id}", "/{id:[a-z%20]+}", "/Claim/$submit", "/o/$each/Pay", "/o/$void",
+		"/{id: ?[0-9]+}",
 	} {
 		require.Equal(t, path, respellPath(path))
 	}
