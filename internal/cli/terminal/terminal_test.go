@@ -3,6 +3,7 @@ package terminal
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -43,4 +44,18 @@ TO DO    Refund the second payment
 ORDER    "\x1b"
 TO DO    Wait.
 `, fitTable(false, names, rows, 35))
+}
+
+func TestChineseWrapsWithoutSpaces(t *testing.T) {
+	t.Parallel()
+	const message = "输入源“/body/payer/openid”映射到值字段“用户标识”字符串规则校验失败，字符串必须匹配正则表达式"
+	wrapped := WrapText("failed: "+message, 16, 80)
+	for line := range strings.SplitSeq(strings.Repeat(" ", 16)+wrapped, "\n") {
+		require.LessOrEqual(t, MeasureText(line), 80, line)
+	}
+	require.Contains(t, wrapped, "/body/payer/openid")
+	require.Equal(t, "failed:"+message, strings.Join(strings.Fields(wrapped), ""))
+
+	id := "订单-" + strings.Repeat("7", 12)
+	require.Contains(t, WrapText(strings.Repeat("x", 20)+" "+id, 0, 24), "\n"+id, "a word that fits a line stays whole")
 }

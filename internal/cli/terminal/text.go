@@ -36,8 +36,8 @@ func MeasureText(text string) (columns int) {
 	return columns
 }
 
-// WrapText breaks text that starts at the column indent, and indents the further lines. It breaks only at spaces, so
-// that IDs can still be copied. With 0 columns, it changes nothing.
+// WrapText breaks text that starts at the column indent, and indents the further lines. It breaks at spaces, so that
+// IDs can still be copied, and between Chinese characters if a word fits no line. With 0 columns, it changes nothing.
 func WrapText(text string, indent, columns int) string {
 	if columns == 0 {
 		return text
@@ -45,18 +45,37 @@ func WrapText(text string, indent, columns int) string {
 	var out strings.Builder
 	used, room := 0, max(columns-indent, narrowestText)
 	for i, word := range strings.Split(text, " ") {
-		size := MeasureText(word)
-		if i > 0 && used+1+size > room {
-			out.WriteString("\n" + strings.Repeat(" ", indent))
-			used = 0
-		} else if i > 0 {
-			out.WriteByte(' ')
-			used++
+		for j, part := range splitWord(word, room) {
+			size, gap := MeasureText(part), ""
+			if i > 0 && j == 0 {
+				gap = " "
+			}
+			if i+j > 0 && used+len(gap)+size > room {
+				out.WriteString("\n" + strings.Repeat(" ", indent))
+				used, gap = 0, ""
+			}
+			out.WriteString(gap + part)
+			used += len(gap) + size
 		}
-		out.WriteString(word)
-		used += size
 	}
 	return out.String()
+}
+
+// splitWord cuts a word that is wider than room between its Chinese characters, because Chinese has no spaces.
+func splitWord(word string, room int) []string {
+	if MeasureText(word) <= room {
+		return []string{word}
+	}
+	var parts []string
+	start, followsHan := 0, false
+	for i, r := range word {
+		isHan := unicode.Is(unicode.Han, r)
+		if isHan && followsHan {
+			parts, start = append(parts, word[start:i]), i
+		}
+		followsHan = isHan
+	}
+	return append(parts, word[start:])
 }
 
 // FitLines wraps each line that is wider than the terminal, and indents its continuation. It changes nothing if the
