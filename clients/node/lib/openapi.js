@@ -5,6 +5,7 @@
 
 const { RequestMethod } = require('@nestjs/common')
 const contract = require('./contract.json')
+const { NEST_KEYS } = require('./private')
 const { SAFE_METHODS } = require('./route')
 
 const MARK = 'x-idempotent'
@@ -27,15 +28,15 @@ const isKeyName = (name) => typeof name === 'string' && name.toLowerCase() === K
 /** @type {(prototype: any, name: string | symbol, options: api.IdempotentOptions) => void} */
 function markMethod (prototype, name, { key, optional }) {
   const method = Object.getOwnPropertyDescriptor(prototype, name)?.value
-  const verb = typeof method === 'function' ? RequestMethod[metadata.getMetadata('method', method)] : undefined
+  const verb = typeof method === 'function' ? RequestMethod[metadata.getMetadata(NEST_KEYS.method, method)] : undefined
   if (!verb || SAFE_METHODS.includes(verb)) return
-  metadata.defineMetadata('swagger/apiExtension', { ...metadata.getMetadata('swagger/apiExtension', method), [MARK]: true }, method)
+  metadata.defineMetadata(NEST_KEYS.extensions, { ...metadata.getMetadata(NEST_KEYS.extensions, method), [MARK]: true }, method)
   /** @type {{ name: string, in: string }[]} */
-  const parameters = metadata.getMetadata('swagger/apiParameters', method) ?? []
+  const parameters = metadata.getMetadata(NEST_KEYS.parameters, method) ?? []
   if (key || parameters.some((parameter) => parameter.in === 'header' && isKeyName(parameter.name))) return
   // Reuse the handler's spelling of the header name. Otherwise @nestjs/swagger would list the header twice.
-  const spelling = Object.values(metadata.getMetadata('__routeArguments__', prototype.constructor, name) ?? {}).map(({ data }) => data).find(isKeyName)
-  metadata.defineMetadata('swagger/apiParameters', [...parameters, { ...KEY, name: spelling ?? KEY.name, required: !optional }], method)
+  const spelling = Object.values(metadata.getMetadata(NEST_KEYS.arguments, prototype.constructor, name) ?? {}).map(({ data }) => data).find(isKeyName)
+  metadata.defineMetadata(NEST_KEYS.parameters, [...parameters, { ...KEY, name: spelling ?? KEY.name, required: !optional }], method)
 }
 
 /**

@@ -1,6 +1,6 @@
 'use strict'
-// The private members of Prisma, Knex, Drizzle, TypeORM and pg that the package uses. Check them when one of these
-// libraries has a new major version.
+// The private members of Prisma, Knex, Drizzle, TypeORM, NestJS and pg that the package uses. Check them when one of
+// these libraries has a new major version.
 /** @import { ClientConfig, Pool, PoolClient } from 'pg' */
 /**
  * A statement as it is sent. It has no text if the connection has already prepared it.
@@ -12,6 +12,14 @@
  */
 
 const TRANSACTION_MARKS = ['scope_context', 'id'].map((name) => Symbol.for(`prisma.client.transaction.${name}`))
+
+/** The keys under which the decorators of NestJS and `@nestjs/swagger` keep a route's metadata. */
+const NEST_KEYS = {
+  method: 'method',
+  arguments: '__routeArguments__',
+  extensions: 'swagger/apiExtension',
+  parameters: 'swagger/apiParameters'
+}
 
 /** @type {(prisma: any) => any} The Prisma client without extensions, from which all others inherit. */
 const findBase = (prisma) => prisma._originalClient
@@ -173,8 +181,8 @@ const createBatchQuery = (client, text, batch) => Object.assign(new client.const
 })
 
 module.exports = {
-  REQUEST, createBatchQuery, createManager, failStream, findAdapterPool, findAdapterPrototype, findBase, findDescriptor,
-  findDrizzleClient, findProvider, findTypeOrmPool, hasProtocol, isDataSource, isPrismaTransaction, isSupportedPrisma,
-  markDisposed, readAdapter, readClientSettings, readProcessId, readStreamText, readTransactionOptions,
-  redirectReplicas, usesPg, watchStatus
+  NEST_KEYS, REQUEST, createBatchQuery, createManager, failStream, findAdapterPool, findAdapterPrototype, findBase,
+  findDescriptor, findDrizzleClient, findProvider, findTypeOrmPool, hasProtocol, isDataSource, isPrismaTransaction,
+  isSupportedPrisma, markDisposed, readAdapter, readClientSettings, readProcessId, readStreamText,
+  readTransactionOptions, redirectReplicas, usesPg, watchStatus
 }

@@ -12,7 +12,7 @@ const { isFixture, isSingleConnection, joinFixture } = require('./fixture')
 const { joinKnex } = require('./knex')
 const { createLayer, isPool, joinDrizzle, joinPool } = require('./pg')
 const { joinPrisma } = require('./prisma')
-const { findBase, findProvider, isDataSource, readAdapter } = require('../private')
+const { findBase, findDrizzleClient, findProvider, isDataSource, readAdapter, readClientSettings } = require('../private')
 const { findMaster, joinTypeOrm } = require('./typeorm')
 
 const SUPPORTED = "a pg.Pool, a client of Prisma 6 or 7, TypeORM's DataSource, or Knex or Drizzle (with $client) on a pool of pg"
@@ -98,7 +98,7 @@ const joinOption = (option, ownLayer) => Object(option) === option ? joinClient(
  */
 function followSettings (client) {
   const join = findLayer(client)
-  const single = join === joinFixture && (client.session?.client ?? client).connectionParameters
+  const single = join === joinFixture && readClientSettings(findDrizzleClient(client) ?? client)
   if (single) return () => single
   if (join === joinPool || join === joinDrizzle) return () => (client.$client ?? client).options
   if (join === joinTypeOrm) return () => findMaster(client).options
