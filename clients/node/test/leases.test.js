@@ -5,6 +5,8 @@ const assert = require('node:assert/strict')
 const { describe, test } = require('node:test')
 const { Guard, InProgressError, UnavailableError } = require('..')
 const { RowClaim } = require('../lib/claims/row')
+const { PoolFullError } = require('../lib/connection')
+const { PgSession } = require('../lib/layers/session')
 const { layers, subclassedPrisma } = require('./layers')
 const {
   admin, captureLog, connectionString, countRows, createGate, createKey, createName, serve, waitUntil
@@ -109,6 +111,30 @@ test('renewals stop at every ending, and reach no further than ten leases', asyn
   assert.equal(await pass(3), 0)
   await run(() => pass(30))
   assert.equal(await pass(3), 27)
+})
+
+test('renewals go on while the ending waits for a statement', async (t) => {
+  const [key, pass] = [createKey(), controlTimer(t)]
+  const holder = layers.pg.open(1, { connectionString, idleTimeoutMillis: 0 })
+  t.after(() => holder.end())
+  const lock = 'pg_advisory_xact_lock(hashtext($1))'
+  await holder.query('SELECT pg_advisory_lock(hashtext($1))', [key])
+  const running = guard.run('jobs', key, null, ({ tx }) => { tx.query(`SELECT ${lock}`, [key]) }, { transaction: true, lease })
+  const waiting = "SELECT FROM pg_stat_activity WHERE wait_event = 'advisory' AND strpos(query, $1) > 0"
+  await waitUntil(async () => (await admin.query(waiting, [lock])).rowCount === 1)
+  const renewals = await pass()
+  await holder.query('SELECT pg_advisory_unlock_all()')
+  await running
+  assert.equal(renewals, 1)
+})
+
+test('a job whose transaction cannot begin leaves its key free', async (t) => {
+  captureLog(t)
+  const key = createKey()
+  t.mock.method(PgSession.prototype, 'start', () => Promise.reject(new PoolFullError()), { times: 1 })
+  await assert.rejects(guard.run('jobs', key, null, never, { transaction: true }), UnavailableError)
+  const { value } = await guard.run('jobs', key, null, ({ recovered }) => recovered, { transaction: true })
+  assert.equal(value, false)
 })
 
 test('at the connection limit, a renewal uses an idle connection, or is tried again at the next tick', async (t) => {

@@ -16,6 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 from support import URL, admin, count_keys, count_writes, create_role, pass_time, with_driver
 from test_leases import EngineCase
+from test_session_drivers import IS_VERSION_2
 
 INSERT = "INSERT INTO writes (key) VALUES ($1)"
 
@@ -117,6 +118,13 @@ class RouteTest(DoubtCase):
             self.assertRaisesRegex(payonce.SetupError, "already run a query", self.deliver, transaction=session)
             session.commit()
             self.leave_doubt(transaction=session)
+        self.assertEqual(self.reconcile(), Reconciled(paid=1))
+
+    async def test_note_outlasts_the_transaction_of_a_test(self) -> None:
+        with self.sessions.kw["bind"].connect() as connection:
+            connection.begin()
+            with Session(connection, **({"join_transaction_mode": "create_savepoint"} if IS_VERSION_2 else {})) as session:
+                self.leave_doubt(transaction=session)
         self.assertEqual(self.reconcile(), Reconciled(paid=1))
 
     async def test_only_a_navigation_gets_a_page(self) -> None:

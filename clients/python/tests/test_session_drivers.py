@@ -120,6 +120,13 @@ class Psycopg2Test(AppTest):
                 self.serve(self.write, lambda session: session.connection().connection.commit(), later, fail)
                 await self.expect("500", "409 outcome_unknown", writes=1)
 
+    async def test_commit_on_the_driver_leaves_a_failed_commit_in_doubt(self) -> None:
+        def spoil(session: Session) -> None:
+            self.assertRaises(DBAPIError, session.execute, text("SELECT 1/0"))
+
+        self.serve(self.write, lambda session: session.connection().connection.commit(), spoil)
+        await self.expect("500 internal_error", "409 outcome_unknown", writes=1)
+
     async def test_commit_between_statements_on_the_driver_leaves_an_error_in_doubt(self) -> None:
         def commit_and_go_on(session: Session) -> None:
             raw = session.connection().connection

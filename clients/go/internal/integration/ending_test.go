@@ -13,10 +13,11 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// lossyConn loses the reply to each message that contains a marker.
+// lossyConn loses the reply to each message that contains a marker. It reports the other messages that name the key.
 type lossyConn struct {
 	net.Conn
-	marker []byte
+	marker, key []byte
+	others      chan<- struct{}
 }
 
 func (c lossyConn) Write(message []byte) (int, error) {
@@ -24,6 +25,8 @@ func (c lossyConn) Write(message []byte) (int, error) {
 	if bytes.Contains(message, c.marker) {
 		_, _ = c.Read(make([]byte, 1))
 		_, err = c.Close(), io.ErrUnexpectedEOF
+	} else if bytes.Contains(message, c.key) {
+		c.others <- struct{}{}
 	}
 	return written, err
 }
@@ -32,15 +35,23 @@ func TestClaimWithALostReplyIsCancelled(t *testing.T) {
 	t.Parallel()
 	f, config := newFixture(t), must(pgxpool.ParseConfig(addSettings("sslmode", "disable")))
 	retry, dial := f.serve(func(context.Context) error { return nil }), config.ConnConfig.DialFunc
+	cancels := make(chan struct{}, 100)
 	config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
-		return lossyConn{conn, []byte("POST /")}, err
+		return lossyConn{conn, []byte("POST /"), []byte(f.key), cancels}, err
 	}
 	f.useGuard(must(guard.NewWithConfig(t.Context(), config, "guard")))
 	f.guard.SetClaimTimeout(time.Second)
 	f.expect(f.serve(f.refuse), 0, unavailable)
 	if got := f.sendWhile(retry, f.key, inProgress); got != "201" {
 		t.Errorf("the retry got %q", got)
+	}
+	for range 2 { // The second is for a claim that arrives after the first.
+		select {
+		case <-cancels:
+		case <-time.After(time.Minute):
+			t.Fatal("the claim was not cancelled twice")
+		}
 	}
 }
 

@@ -95,7 +95,11 @@ func TestWaitThatWillEndIsNotCancelled(t *testing.T) {
 			_, err := store.Exec(guard.Outside(context.WithoutCancel(ctx)), "SELECT FROM "+own)
 			background <- err
 		}()
-		time.AfterFunc(1500*time.Millisecond, func() { _ = stranger.Rollback() })
+		go func() {
+			f.await(1, "SELECT count(*) FROM pg_locks WHERE NOT granted AND relation = $1::text::regclass", other)
+			time.Sleep(1500 * time.Millisecond) // long enough for the guard to examine the wait
+			_ = stranger.Rollback()
+		}()
 		_, err := store.Exec(guard.Outside(ctx), "SELECT FROM "+other)
 		return err
 	}, guard.JoinPool(pool)), 0, "201")

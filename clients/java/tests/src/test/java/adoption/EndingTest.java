@@ -11,7 +11,9 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLWarning;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.aopalliance.intercept.MethodInterceptor;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
@@ -28,12 +30,16 @@ class EndingTest {
     @Test
     void cancelsAClaimWhoseReplyWasLost() {
         AtomicBoolean hasFailed = new AtomicBoolean();
+        AtomicInteger cancels = new AtomicInteger();
         Jobs jobs = LeaseTest.newJobs(new DelegatingDataSource(DATABASE.source()) {
             @Override
             public Connection getConnection() throws SQLException {
                 ProxyFactory connection = new ProxyFactory(super.getConnection());
                 connection.addAdvice((MethodInterceptor) call -> {
                     Object result = call.proceed();
+                    if (Arrays.toString(call.getArguments()).contains("cancel_request")) {
+                        cancels.incrementAndGet();
+                    }
                     if (call.getMethod().getName().equals("close") && !hasFailed.getAndSet(true)) {
                         assertThat(DATABASE.count("guard.idempotency_keys WHERE key = 'lost'")).isOne();
                         throw new SQLWarning("the commit was not confirmed");
@@ -47,6 +53,8 @@ class EndingTest {
             .isInstanceOf(UnavailableException.class);
         Awaitility.await().atMost(Duration.ofMinutes(1))
             .until(() -> DATABASE.count("guard.idempotency_keys WHERE key = 'lost'") == 0);
+        // The second is for a claim that arrives after the first.
+        Awaitility.await().atMost(Duration.ofMinutes(1)).until(() -> cancels.get() >= 2);
     }
 
     /** The first attempt stalls. An abandoned one would record effects, which alone would keep the key. */
@@ -63,6 +71,29 @@ class EndingTest {
             assertThat(jobs.run("s", "doubt", 1, Boolean.class, options, claim -> claim.recovered).value()).isTrue();
             return null;
         });
+    }
+
+    /** The guard takes a missing record of its server for a restore, after which a new key may have been used. */
+    @Test
+    void checksFirstAfterLostCommits() {
+        Database restored = Database.createWithGuard();
+        Jobs jobs = LeaseTest.newJobs(restored.source());
+        RunOptions options = RunOptions.defaults().recovers(true);
+        assertThat(jobs.run("s", "before", 1, Boolean.class, options, claim -> claim.recovered).value()).isFalse();
+        restored.jdbc().execute("DELETE FROM guard.continuity");
+        assertThat(jobs.run("s", "after", 1, Boolean.class, options, claim -> claim.recovered).value()).isTrue();
+    }
+
+    /** The rollback does not undo a provider call, so the retry must look for it. */
+    @Test
+    void reportsARolledBackAttemptToItsRetry() {
+        RunOptions options = RunOptions.defaults().transaction(true).recovers(true);
+        Jobs jobs = LeaseTest.newJobs(DATABASE.source());
+        assertThatThrownBy(() -> jobs.run("s", "undone", 1, Boolean.class, options, claim -> {
+            claim.tx().createStatement().execute(ClaimTest.INSERT);
+            throw new IOException();
+        })).isInstanceOf(IOException.class);
+        assertThat(jobs.run("s", "undone", 1, Boolean.class, options, claim -> claim.recovered).value()).isTrue();
     }
 
     @ParameterizedTest
