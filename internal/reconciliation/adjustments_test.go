@@ -73,6 +73,7 @@ func TestAChangeAfterTheSignOffIsAnAdjustment(t *testing.T) {
 	for _, want := range []string{
 		"CNY,signed net,,,,,,99.40,", "CNY,adjustment of net,,,,,,-12.00,", `"adjusted":true`,
 		`"adjustment":"-12.00","currency":"CNY","figure":"net","present":"87.40","provider":"alipay","row":"adjustment","signed":"99.40"`,
+		`"all_fees":"12.00"`,
 		`"day":"2025-11-30","fee":"0.00","fee_currency":"CNY","kind":"fee","lines":1,"net":"-12.00","provider":"alipay","row":"adjustment"`,
 	} {
 		require.Contains(t, exported.String(), want)
@@ -81,6 +82,7 @@ func TestAChangeAfterTheSignOffIsAnAdjustment(t *testing.T) {
 		log := logOf(s, period)
 		require.Contains(t, log, "total,,,alipay,fee,,,,,,,,CNY,CNY,2,-12.60,")
 		require.Contains(t, log, "signed,,,alipay,fee,,,,,,,,CNY,CNY,1,-0.60,")
+		require.Regexp(t, `(?s)^[^\n]*,all fees\r?\n.*\nsigned,,,alipay,fee,[^\n]*,0\.60\r?\n`, log, "a fee on a line of its own")
 		require.Contains(t, log, "adjustment,2025-11-30,,alipay,fee,,,,,,,,CNY,CNY,1,-12.00,")
 		require.Equal(t, 1, strings.Count(log, "adjustment"))
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/i18n"
@@ -64,7 +65,15 @@ SELECT (SELECT count(*) FROM payments.statement_lines) + (SELECT count(*) FROM p
 		_, err = other.Exec(t.Context(), "SELECT pg_advisory_xact_lock(7215500982130664)")
 		require.NoError(t, err)
 		ended := make(chan error, 1)
-		time.AfterFunc(1500*time.Millisecond, func() { ended <- other.Rollback(t.Context()) })
+		go func() {
+			const isAwaited = `SELECT EXISTS (SELECT FROM pg_locks WHERE NOT granted
+				AND pg_backend_pid() = ANY (pg_blocking_pids(pid)))`
+			assert.Eventually(t, func() (awaited bool) {
+				return other.QueryRow(t.Context(), isAwaited).Scan(&awaited) == nil && awaited
+			}, time.Minute, 10*time.Millisecond)
+			time.Sleep(1500 * time.Millisecond)
+			ended <- other.Rollback(t.Context())
+		}()
 		pause := sync.OnceFunc(func() { time.Sleep(1500 * time.Millisecond) })
 		statement, err := (&reconciliation.Books{DB: limited}).ImportFile(t.Context(), reconciliation.File{
 			Content: file, Size: info.Size(), Progress: func(float64) { pause() },

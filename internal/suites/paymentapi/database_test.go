@@ -291,14 +291,15 @@ func TestUnreadyWhileDraining(t *testing.T) {
 func TestUnreadyWhileTheDatabaseIsReadOnly(t *testing.T) {
 	t.Parallel()
 	h := setupAlone(t)
-	for _, step := range []struct {
-		readOnly string
-		status   int
-	}{{"on", http.StatusServiceUnavailable}, {"off", http.StatusOK}} {
-		h.exec(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = ` + step.readOnly + `', current_database()); END $$`)
+	setReadOnly := func(value string) {
+		h.exec(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = ` + value + `', current_database()); END $$`)
 		h.pool.Reset()
-		require.Equal(t, step.status, h.get("/readyz").status)
 	}
+	setReadOnly("on")
+	require.Equal(t, http.StatusServiceUnavailable, h.get("/readyz").status)
+	setReadOnly("off")
+	// A probe that must open a connection can time out on a busy machine.
+	require.Eventually(t, func() bool { return h.get("/readyz").status == http.StatusOK }, time.Minute, 10*time.Millisecond)
 }
 
 // An upgrade of PostgreSQL's OS package can remove the PL/pgSQL library under a running database. Plain SQL then still
