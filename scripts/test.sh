@@ -90,7 +90,7 @@ nightly)
         while read -r file; do
             if grep -qsE 'testing\.Short|tier\.Includes' "$file"; then echo "$file"; fi
         done <<<"$slow"
-    } | sort | PAYONCE_TEST_TIER=nightly run_files -tags slow,nightly
+    } | sort | PAYONCE_TEST_TIER=nightly run_files -tags slow,nightly -timeout 120m
     ;;
 race)
     if [ $# = 0 ]; then

@@ -26,7 +26,7 @@ func listLifecycleBugs() []seededBug {
 		{"a status releases a key with a note", "end_request", "OR p_result = 'no_effect'", "OR v_meaning = 'no_effect'", by},
 		{"a decline drops the note", "end_request", "IF v_meaning = 'success' THEN", "IF true THEN", by},
 		{"a retry's success drops the note", "drop_note", "AND k.created_at = k.locked_at", "", by},
-		{"close_request drops a retry's note", "close_request", "k.created_at <> k.locked_at", "false", by},
+		{"complete_request drops a retry's note", "complete_request", "k.created_at <> k.locked_at", "false", by},
 		{"a renewed key is handed out", "next_doubt", "greatest(k.lease_until, r.lease_until)", "k.lease_until", by},
 		{"unpaid is accepted at the deadline", "next_doubt", "+ interval '1 hour'", "", by},
 		{"a stale verdict is accepted", "lock_doubt", "OR v_row.fence::text <> split_part(p_ticket, ':', 1)", "", by},
