@@ -9,8 +9,8 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -109,37 +109,49 @@ func (s *target) sendOnce(ctx context.Context, r request) response {
 	if err != nil {
 		return response{body: err.Error()}
 	}
-	return got
-}
-
-// send sends a request, and retries while the server or database is unavailable: on a busy machine any claim may time
-// out. Only after that does it expect 409 key_in_progress, because the package cancels such a claim in the background.
-func (s *target) send(ctx context.Context, r request) response {
-	if got := s.sendOnce(ctx, r); !got.isOverloaded() {
-		return got
+	if got.isOverloaded() {
+		timedOut.Store(r.id, true)
 	}
-	return s.sendWhileHeld(ctx, r)
+	return got
 }
 
 func (r response) isOverloaded() bool {
 	return r.problem.Code == "database_unavailable" || r.problem.Code == "server_busy"
 }
 
-// sendWhileHeld is for a test that expects an earlier attempt to hold the key for a moment longer.
-func (s *target) sendWhileHeld(ctx context.Context, r request) response {
-	return s.sendWhile(ctx, r, "key_in_progress")
+// timedOut has the ID of each request or job that found the server or database unavailable. On a busy machine any
+// claim may time out and still commit. It then holds its key until the package has cancelled it in the background.
+var timedOut sync.Map
+
+func hasTimedOut(id string) bool {
+	_, found := timedOut.Load(id)
+	return found
 }
 
-// sendWhile retries while the server is overloaded, or responds with one of the codes. It retries those codes for less
-// than the default lease, so that the lease's end cannot hide a key that was never freed.
-func (s *target) sendWhile(ctx context.Context, r request, codes ...string) response {
-	const lessThanLease = 40 * time.Second
+// send sends a request whose key no attempt should hold. It retries 409 key_in_progress only if a claim of that key
+// has timed out.
+func (s *target) send(ctx context.Context, r request) response {
+	return s.sendWithRetries(ctx, r, func() bool { return hasTimedOut(r.id) })
+}
+
+// sendWhileHeld is for a test that expects an earlier attempt to hold the key for a moment longer.
+func (s *target) sendWhileHeld(ctx context.Context, r request) response {
+	return s.sendWithRetries(ctx, r, func() bool { return true })
+}
+
+// sendDuplicate is for a test that expects 409 key_in_progress, so it never retries that response.
+func (s *target) sendDuplicate(ctx context.Context, r request) response {
+	return s.sendWithRetries(ctx, r, func() bool { return false })
+}
+
+// sendWithRetries retries while the server is overloaded, and retries 409 key_in_progress if mayBeHeld allows it.
+func (s *target) sendWithRetries(ctx context.Context, r request, mayBeHeld func() bool) response {
 	pause := 50 * time.Millisecond
 	for began := time.Now(); ; time.Sleep(pause) {
 		pause = min(pause*3/2, 3*time.Second) // fifty clients that never back off keep a busy server overloaded
 		got := s.sendOnce(ctx, r)
-		isExpected := slices.Contains(codes, got.problem.Code) && time.Since(began) < lessThanLease
-		if !isExpected && !got.isOverloaded() || time.Since(began) > patience {
+		isHeld := got.problem.Code == "key_in_progress" && mayBeHeld() && time.Since(began) < lessThanLease
+		if !isHeld && !got.isOverloaded() || time.Since(began) > patience {
 			return got
 		}
 	}

@@ -89,7 +89,10 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 	}
 	for _, scenario := range slices.Concat([]scenario{{"round trips", s.trips != nil, checkRoundTrips}, {"added cost", s.hasTransactions(), checkAddedCost}}, s.own, shared) {
 		if scenario.applies && !slices.Contains(s.without, scenario.name) {
-			t.Run(scenario.name, func(t *testing.T) { scenario.run(t, s) })
+			t.Run(scenario.name, func(t *testing.T) {
+				showLogOnFailure(t, s.log)
+				scenario.run(t, s)
+			})
 		}
 	}
 	t.Run("two instances", func(t *testing.T) { runWithPeer(t, s) })

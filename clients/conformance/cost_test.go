@@ -87,11 +87,20 @@ func checkAddedCost(t *testing.T, s *target) {
 // checkConnections counts the database connections that an app has open during a request. s must be a newly started
 // instance whose application pool has one connection.
 func checkConnections(t *testing.T, s *target) {
-	s.expect(t, s.newOrder(t, "").request, "201", "201 replay")
-	p := s.newOrder(t, "")
-	finish := s.sendPaused(t.Context(), t, p.request)
-	connections := s.relay.countConnections()
-	s.expectOrdered(t, p, finish().expect(t, "201"))
+	var connections int
+	for starts := 1; ; starts++ {
+		first, p := s.newOrder(t, ""), s.newOrder(t, "")
+		s.expect(t, first.request, "201", "201 replay")
+		finish := s.sendPaused(t.Context(), t, p.request)
+		connections = s.relay.countConnections()
+		s.expectOrdered(t, p, finish().expect(t, "201"))
+		if !hasTimedOut(first.id) && !hasTimedOut(p.id) {
+			break
+		}
+		// A package opens its own pool to cancel a claim that timed out, so only a new instance can be counted.
+		require.Less(t, starts, 10, "a claim timed out in every instance")
+		s = s.start(t)
+	}
 	if s.tutorial {
 		require.LessOrEqual(t, connections, 2, "a login that holds the application's connection leaves the claim to one of the guard")
 	} else {

@@ -91,7 +91,7 @@ func disconnectAndRetry(t *testing.T, s *target, r request) response {
 	ctx, disconnect := context.WithCancel(t.Context())
 	finish := s.sendPaused(ctx, t, r)
 	disconnect()
-	s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress")
+	s.sendDuplicate(t.Context(), r).expect(t, "409 key_in_progress")
 	finish()
 	return s.sendWhileHeld(t.Context(), r).expect(t, "201 replay")
 }
@@ -122,7 +122,7 @@ func checkExtension(t *testing.T, s *target) {
 func checkOpenClaim(t *testing.T, s *target) {
 	r := newRequest("/charges")
 	unlock := s.lock(t, "SELECT guard.claim($1, $2, 'POST /charges', sha256(''))", alice, r.id)
-	s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress")
+	s.sendDuplicate(t.Context(), r).expect(t, "409 key_in_progress")
 	unlock()
 	s.expect(t, r, "201")
 }
@@ -142,7 +142,7 @@ func checkLockedTable(t *testing.T, s *target) {
 		got := s.sendOnce(t.Context(), r)
 		checkProblem(t, s, got.expect(t, "503 database_unavailable"))
 		unlock()
-		s.sendWhileHeld(t.Context(), r).expect(t, "201")
+		s.expect(t, r, "201")
 		require.Len(t, s.psp.charges(r.id), 1)
 	}
 }
@@ -155,7 +155,7 @@ func checkLateClaim(t *testing.T, s *target) {
 		unlock := s.lock(t, "SELECT pg_advisory_xact_lock(hashtext($1))", "claim "+r.id)
 		s.sendOnce(t.Context(), r).expect(t, "503 database_unavailable")
 		unlock()
-		s.sendWhileHeld(t.Context(), r).expect(t, "201")
+		s.expect(t, r, "201")
 		require.Len(t, s.psp.charges(r.id), 1)
 	}
 }
@@ -193,12 +193,15 @@ func checkStandby(t *testing.T, s *target) {
 	require.Empty(t, s.psp.charges(r.id))
 	await(t, "the unconfirmed claim is cancelled", func() bool { return s.countKeys(t, r.id) == 0 })
 	got := cancelStandbyWait(t, s, r.id, "UPDATE", s.sendPaused(t.Context(), t, r))
-	if s.isProxy() { // the proxy retries the call, which then succeeds
+	if s.isProxy() {
+		// The proxy repeats the call. If that takes ten seconds, it responds first and goes on in the background.
 		got.expect(t, "201", "201 replay")
+		s.sendWhileHeld(t.Context(), r).expect(t, "201 replay")
 	} else {
 		got.expect(t, "500 outcome_unknown")
+		s.expect(t, r, "201 replay")
 	}
-	s.expect(t, r, "201 replay")
+	require.Len(t, s.psp.charges(r.id), 1)
 }
 
 func checkStallAndKill(t *testing.T, s, victim *target) {
@@ -258,7 +261,7 @@ func checkKilledOrders(t *testing.T, s, victim *target) {
 	s.retryAfterKill(t, working)
 	for _, r := range orders {
 		s.expireLease(t, r.id)
-		s.sendWhile(t.Context(), r).expect(t, "201", "201 replay")
+		s.send(t.Context(), r).expect(t, "201", "201 replay")
 		require.Equal(t, 1, s.countOrders(t, r.id))
 	}
 }

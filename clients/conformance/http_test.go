@@ -114,7 +114,7 @@ func checkKeys(t *testing.T, s *target) {
 func checkReusedKey(t *testing.T, s *target) {
 	r, other := newRequest("/charges"), newRequest("/charges")
 	finish := s.sendPaused(t.Context(), t, r)
-	busy := s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress")
+	busy := s.sendDuplicate(t.Context(), r).expect(t, "409 key_in_progress")
 	checkProblem(t, s, busy)
 	require.Equal(t, "1", busy.header.Get("Retry-After"))
 	s.expect(t, r.withBody(other.body), "422 key_reused")

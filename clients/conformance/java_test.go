@@ -59,7 +59,7 @@ func listJavaTargets() []*target {
 func checkServletRollback(t *testing.T, s *target) {
 	r := newRequest("/orders", `"calls":"rollback"`)
 	finish := s.sendPaused(t.Context(), t, r)
-	s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress")
+	s.sendDuplicate(t.Context(), r).expect(t, "409 key_in_progress")
 	finish().expect(t, "500 internal_error")
 	s.psp.respondWith(r.id, 402)
 	s.expect(t, r, "402", "402 replay")

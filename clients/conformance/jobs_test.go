@@ -71,6 +71,17 @@ func (s *target) runJob(ctx context.Context, j job) (result jobResult) {
 		if result.Outcome != "unavailable" || time.Now().After(deadline) {
 			return result
 		}
+		timedOut.Store(j.id, true)
+	}
+}
+
+// runJobWhileHeld also delivers a job again while it is in progress, for as long as mayBeHeld allows it.
+func (s *target) runJobWhileHeld(ctx context.Context, j job, mayBeHeld func() bool) jobResult {
+	for began := time.Now(); ; time.Sleep(200 * time.Millisecond) {
+		got := s.runJob(ctx, j)
+		if got.Outcome != "in_progress" || !mayBeHeld() || time.Since(began) > lessThanLease {
+			return got
+		}
 	}
 }
 
@@ -79,7 +90,7 @@ func (s *target) runJob(ctx context.Context, j job) (result jobResult) {
 func (s *target) expectJob(t *testing.T, j job, outcomes ...string) (got jobResult) {
 	t.Helper()
 	for _, outcome := range outcomes {
-		got = s.runJob(t.Context(), j)
+		got = s.runJobWhileHeld(t.Context(), j, func() bool { return outcome != "in_progress" && hasTimedOut(j.id) })
 		require.Equal(t, outcome, got.Outcome)
 	}
 	return got
@@ -138,8 +149,10 @@ func checkJobDuplicates(t *testing.T, s *target, path string) {
 	for _, transaction := range []bool{false, true} {
 		j := newJob(path).with("transaction", transaction)
 		resume, results := s.psp.pause(t, j.id), make(chan jobResult, 50)
+		// Until the provider is called, the key's holder may be a claim that times out and never runs the job.
+		isUnstarted := func() bool { return len(s.psp.charges(j.id)) == 0 }
 		for range cap(results) {
-			go func() { results <- s.runJob(t.Context(), j) }()
+			go func() { results <- s.runJobWhileHeld(t.Context(), j, isUnstarted) }()
 		}
 		for range cap(results) - 1 {
 			got := <-results

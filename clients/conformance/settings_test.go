@@ -70,6 +70,12 @@ func cancelStandbyWait(t *testing.T, s *target, key, operation string, send func
 	s.configure(t, "synchronous_commit", "local")
 	s.nameStandby(t, "absent")
 	s.exec(t, "INSERT INTO standby_waits VALUES ($1, $2)", key, operation)
-	defer s.exec(t, "DELETE FROM standby_waits")
-	return s.cancelStandbyWaits(t, send)
+	var err error
+	got := s.cancelStandbyWaits(t, func() response {
+		// A claim that timed out may begin its wait after the response, and it blocks this statement until it is cancelled.
+		defer func() { _, err = s.admin.Exec(t.Context(), "DELETE FROM standby_waits") }()
+		return send()
+	})
+	require.NoError(t, err)
+	return got
 }

@@ -24,6 +24,9 @@ func TestMain(m *testing.M) { pgtest.Main(m) }
 const (
 	alice    = "Bearer alice"
 	patience = 2 * time.Minute
+	// lessThanLease limits the retries of a key that is in progress, so that the end of the default lease cannot hide a
+	// key that was never freed.
+	lessThanLease = 40 * time.Second
 )
 
 const proxyRoutes = `
@@ -109,13 +112,21 @@ func await(t *testing.T, what string, done func() bool) {
 func createLog(t *testing.T) *os.File {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, log.Close()) })
+	showLogOnFailure(t, log)
+	return log
+}
+
+// showLogOnFailure prints the end of what is logged from now on, if the test fails.
+func showLogOnFailure(t *testing.T, log *os.File) {
+	before, err := log.Stat()
+	require.NoError(t, err)
 	t.Cleanup(func() {
-		if text := readFile(t, log.Name()); t.Failed() {
+		if t.Failed() {
+			text := readFile(t, log.Name())[before.Size():]
 			t.Logf("end of the server's log:\n%s", text[max(0, len(text)-6000):])
 		}
-		require.NoError(t, log.Close())
 	})
-	return log
 }
 
 func (s *target) setUp(t *testing.T, server *pgtest.Instance, build func(runtime string) []string) {

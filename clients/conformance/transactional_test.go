@@ -87,8 +87,8 @@ func checkKeyInFlight(t *testing.T, s, peer *target) {
 	other := p.withBody(`{"order_id":"other"}`)
 	finish := s.sendPaused(t.Context(), t, p.request)
 	require.Equal(t, !s.claimsWithLock(), s.countKeys(t, p.id) == 1, "the claim is committed before the handler runs")
-	peer.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress")
-	peer.sendWhile(t.Context(), other).expect(t, "422 key_reused")
+	peer.sendDuplicate(t.Context(), p.request).expect(t, "409 key_in_progress")
+	peer.expect(t, other, "422 key_reused")
 	first := finish().expect(t, "201")
 	require.Equal(t, first.body, peer.expect(t, p.request, "201 replay").body)
 	peer.expect(t, other, "422 key_reused")
@@ -103,13 +103,13 @@ func checkDuplicatesDuringDecline(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "decline")
 	var mu sync.Mutex
 	counts := map[string]int{}
-	sendDuplicate := func() {
+	countDuplicate := func() {
 		mu.Lock()
 		defer mu.Unlock()
-		counts[peer.sendWhile(t.Context(), p.request).summary()]++
+		counts[peer.sendDuplicate(t.Context(), p.request).summary()]++
 	}
 	s.psp.next.Store(p.id, func() int {
-		s.relay.beforeTrip.Store(&sendDuplicate)
+		s.relay.beforeTrip.Store(&countDuplicate)
 		if s.tutorial {
 			return http.StatusCreated
 		}
@@ -142,7 +142,7 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 	} else {
 		s.expireLease(t, p.id)
 	}
-	go func() { retried <- peer.sendWhile(t.Context(), p.request) }()
+	go func() { retried <- peer.send(t.Context(), p.request) }()
 	await(t, "the retry ends, or waits for a user's row that the frozen handler has locked", func() bool {
 		return len(retried) > 0 || s.count(t,
 			"pg_stat_activity WHERE datname = current_database() AND wait_event = 'transactionid' AND query ILIKE '%users%'") > 0
@@ -194,7 +194,7 @@ func checkFailedCommit(t *testing.T, s, peer *target) {
 	require.GreaterOrEqual(t, got.status, http.StatusInternalServerError, got.body)
 	require.Zero(t, s.countRows(t, p))
 	s.exec(t, "DELETE FROM failing_commits")
-	s.expectOrdered(t, p, peer.sendWhile(t.Context(), p.request).expect(t, "201"))
+	s.expectOrdered(t, p, peer.expect(t, p.request, "201"))
 	s.expectOrdered(t, p, s.expect(t, p.request, "201 replay"))
 }
 
@@ -206,13 +206,13 @@ func checkLostConnection(t *testing.T, s, peer *target) {
 		if s.claimsWithLock() {
 			s.awaitUnlocked(t)
 		} else {
-			peer.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress") // The handler is still running.
+			peer.sendDuplicate(t.Context(), p.request).expect(t, "409 key_in_progress") // The handler is still running.
 		}
 		got := finish()
 		require.Len(t, s.psp.charges(p.id), 1)
 		require.GreaterOrEqual(t, got.status, http.StatusInternalServerError, got.body)
 		require.Zero(t, s.countRows(t, p))
-		s.expectOrdered(t, p, peer.sendWhile(t.Context(), p.request).expect(t, "201"))
+		s.expectOrdered(t, p, peer.expect(t, p.request, "201"))
 	})
 	expectCommitted := func(t *testing.T, p purchase, got response) {
 		s.expectOrdered(t, p, got.expect(t, "201", "201 replay"))
@@ -275,7 +275,7 @@ func checkUnconfirmedCommit(t *testing.T, s, peer *target) {
 func (s *target) retryAfterKill(t *testing.T, p purchase) {
 	t.Helper()
 	other := p.withBody(`{"order_id":"other"}`)
-	s.sendWhile(t.Context(), p.request).expect(t, "409 key_in_progress")
+	s.sendDuplicate(t.Context(), p.request).expect(t, "409 key_in_progress")
 	s.expect(t, other, "422 key_reused")
 	s.expireLease(t, p.id)
 	s.expect(t, other, "422 key_reused")
@@ -295,7 +295,7 @@ func checkUnwritableDatabase(t *testing.T, s *target, breakDatabase func(*testin
 		}
 		require.Empty(t, s.psp.charges(p.id))
 	})
-	s.expectOrdered(t, p, s.sendWhileHeld(t.Context(), p.request).expect(t, "201"))
+	s.expectOrdered(t, p, s.expect(t, p.request, "201"))
 	require.Len(t, s.psp.charges(p.id), 1)
 }
 

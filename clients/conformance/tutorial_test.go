@@ -261,6 +261,6 @@ func checkKilledPurchases(t *testing.T, s, victim *target) {
 	s.expectPurchased(t, done, s.expect(t, done.request, "201 replay"))
 	for _, p := range ending {
 		s.expireLease(t, p.id)
-		s.expectPurchased(t, p, s.sendWhile(t.Context(), p.request).expect(t, "201", "201 replay"))
+		s.expectPurchased(t, p, s.send(t.Context(), p.request).expect(t, "201", "201 replay"))
 	}
 }

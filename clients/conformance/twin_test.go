@@ -95,7 +95,7 @@ func checkTwins(t *testing.T, s *target, pattern string, want difference) {
 func (s *target) describeTwin(t *testing.T, path string) string {
 	r := newRequest(path)
 	s.exec(t, "INSERT INTO twin_wallets VALUES ($1, 100)", r.id)
-	got := s.sendWhile(t.Context(), r)
+	got := s.send(t.Context(), r)
 	s.expect(t, newRequest("/drain"), "204")
 	var rows string
 	require.NoError(t, s.admin.QueryRow(t.Context(), `

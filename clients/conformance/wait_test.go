@@ -20,7 +20,7 @@ const waiterHeadStart = 400 * time.Millisecond
 func (s *target) sendWaiting(t *testing.T, r request) <-chan response {
 	t.Helper()
 	result := make(chan response, 1)
-	go func() { result <- s.sendWhile(t.Context(), r) }()
+	go func() { result <- s.send(t.Context(), r) }()
 	time.Sleep(waiterHeadStart)
 	if len(result) > 0 {
 		require.Fail(t, "the duplicate did not wait", "%v", <-result)
@@ -58,7 +58,7 @@ func checkWait(t *testing.T, s *target) {
 	t.Run("too long", func(t *testing.T) {
 		r := newRequest("/waiting/briefly")
 		finish := s.sendPaused(t.Context(), t, r)
-		checkProblem(t, s, s.sendWhile(t.Context(), r).expect(t, "409 key_in_progress"))
+		checkProblem(t, s, s.sendDuplicate(t.Context(), r).expect(t, "409 key_in_progress"))
 		finish().expect(t, "201")
 	})
 }
@@ -81,9 +81,17 @@ func checkWaiters(t *testing.T, s *target) {
 	got := s.send(t.Context(), unguarded)
 	require.Contains(t, []int{http.StatusOK, http.StatusCreated, http.StatusNoContent}, got.status, got.body)
 	first := finish().expect(t, "201")
-	require.Equal(t, first.body, (<-patient).expect(t, "201 replay").body)
+	// On a busy machine, other duplicates can overtake the first one and reach the limit on waiters before it.
+	duplicates, replays := []response{<-patient}, 0
 	for range cap(results) {
-		(<-results).expect(t, "201 replay", "409 key_in_progress", "503 server_busy", "503 database_unavailable")
+		duplicates = append(duplicates, <-results)
 	}
+	for _, got := range duplicates {
+		if got.expect(t, "201 replay", "409 key_in_progress", "503 server_busy", "503 database_unavailable").status == http.StatusCreated {
+			require.Equal(t, first.body, got.body)
+			replays++
+		}
+	}
+	require.Positive(t, replays, "a duplicate that waits gets the first response")
 	require.Len(t, s.psp.charges(r.id), 1)
 }
