@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/jackc/pgx/v5 v5.12.0
-	github.com/payonce/payonce/clients/go v0.0.0-20261230140408-94b00fd40c79
+	github.com/payonce/payonce/clients/go v0.0.0-20261231064638-9d339e39eea5
 	github.com/payonce/payonce/examples/middleware/nethttp v0.0.0
 )
 
