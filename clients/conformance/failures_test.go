@@ -254,10 +254,7 @@ func checkKilledOrders(t *testing.T, s, victim *target) {
 		orders = append(orders, r)
 		resumes = append(resumes, s.pauseStep(t, step, r.id, func() { go victim.send(t.Context(), r) }))
 	}
-	victim.Kill()
-	for _, resume := range resumes {
-		resume()
-	}
+	victim.killAndResume(t, resumes)
 	s.retryAfterKill(t, working)
 	for _, r := range orders {
 		s.expireLease(t, r.id)

@@ -242,3 +242,13 @@ func (s *target) pauseStep(t *testing.T, step, order string, send func()) (resum
 	})
 	return resume
 }
+
+// killAndResume kills the instance, and resumes the steps that pauseStep blocked. It waits until their transactions have
+// ended, because PostgreSQL still commits what it has received: a claim could otherwise appear after expireLease.
+func (s *target) killAndResume(t *testing.T, resumes []func()) {
+	s.Kill()
+	for _, resume := range resumes {
+		resume()
+	}
+	s.awaitUnlocked(t)
+}

@@ -253,10 +253,7 @@ func checkKilledPurchases(t *testing.T, s, victim *target) {
 		ending = append(ending, p)
 		resumes = append(resumes, s.pauseStep(t, step, p.id, func() { go victim.send(t.Context(), p.request) }))
 	}
-	victim.Kill()
-	for _, resume := range resumes {
-		resume()
-	}
+	victim.killAndResume(t, resumes)
 	s.retryAfterKill(t, working)
 	s.expectPurchased(t, done, s.expect(t, done.request, "201 replay"))
 	for _, p := range ending {
