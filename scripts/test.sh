@@ -80,7 +80,13 @@ fast)
     run_tests "$@"
     ;;
 slow)
-    list_added_files '' slow "${@:-./...}" | run_files -tags slow -short
+    slow=$(list_added_files '' slow "${@:-./...}")
+    if [ $# = 0 ]; then
+        # The conformance apps fill the processors by themselves. Beside other packages, their claims time out.
+        grep /clients/conformance/ <<<"$slow" | run_files -tags slow -short || failed=1
+        slow=$(grep -v /clients/conformance/ <<<"$slow")
+    fi
+    run_files -tags slow -short < <(grep . <<<"$slow")
     ;;
 nightly)
     # Run the nightly-only tests, and the slow tests of each file that skips some cases under -short.
