@@ -143,6 +143,7 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 		{"lease extension", s.legacy, checkExtension},
 		{"released keys", isPackage, checkReleasedKeys},
 		{"U+0000 in a header", isPackage, checkZeroInHeader},
+		{"headers of other languages", s.hasTransactions(), checkForeignHeaders},
 		{"transaction", s.hasTransactions(), checkTransaction},
 		{"durable_claim is accepted", s.hasTransactions(), checkDurableClaim},
 		{"no savepoint", s.hasTransactions(), checkTopLevel},

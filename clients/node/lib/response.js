@@ -44,6 +44,16 @@ function mergeCookies (res, stored) {
   return [res.getHeader('Set-Cookie') ?? []].flat().map(String).filter((cookie) => !names.has(cookie.split('=', 1)[0])).concat(cookies)
 }
 
+/**
+ * Returns one character for each byte to send, as setHeader requires. SQL callers and Go can store text beyond Latin-1,
+ * which is sent as UTF-8. Go marks other bytes with U+FDD0.
+ * @type {(stored: string) => string}
+ */
+function decodeHeader (stored) {
+  const value = stored.replace(/^\ufdd0/, '')
+  return /[\u0100-\uffff]/.test(value) ? Buffer.from(value).toString('latin1') : value
+}
+
 /** @type {(res: Response, outcome: Row | string) => void} */
 function sendOutcome (res, row) {
   if (res.headersSent) return // for example, a timeout middleware has already responded
@@ -52,7 +62,7 @@ function sendOutcome (res, row) {
   if (row.outcome === 'mismatch' && row.in_doubt) return sendProblem(res, 'mismatch_in_doubt')
   if (row.outcome !== 'replay') return sendProblem(res, row.outcome)
   /** @type {Record<string, string>} */
-  const headers = JSON.parse(row.headers)
+  const headers = JSON.parse(row.headers, (_, value) => typeof value === 'string' ? decodeHeader(value) : value)
   const [{ body }, encoding] = [row, headers['Content-Encoding']]
   const decoder = encoding && body.length > 0 && !res.req.acceptsEncodings?.(encoding) && DECODERS.get(encoding)?.()
   for (const [name, value] of Object.entries(headers)) {

@@ -107,13 +107,23 @@ def build_response(row: Sequence[Any], accept_encoding: str) -> Response:
         log.error(CONTRACT["messages"]["other_schema"])
     if outcome != "replay":
         return build_problem(outcome)
-    headers, body = json.loads(headers), bytes(body or b"")  # some drivers return a memoryview
+    headers = {name: _decode_header(value) for name, value in json.loads(headers).items()}
+    body = bytes(body or b"")  # some drivers return a memoryview
     coding = headers.get("Content-Encoding")
     if coding in ("gzip", "deflate") and not _accepts(accept_encoding, coding):
         with suppress(zlib.error):
             body = _decompress(body)
             del headers["Content-Encoding"]
     return Response(status, {**headers, "Idempotency-Replayed": "true"}, body)
+
+
+def _decode_header(stored: object) -> str:
+    """Returns one character for each byte to send, as servers require.
+
+    SQL callers and Go can store text beyond Latin-1, which is sent as UTF-8. Go marks other bytes with U+FDD0.
+    """
+    value = str(stored).removeprefix("\ufdd0")
+    return value if max(value, default="") <= "\xff" else value.encode().decode("latin-1")
 
 
 def _decompress(body: bytes) -> bytes:
