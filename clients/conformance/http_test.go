@@ -232,15 +232,19 @@ func checkZeroInHeader(t *testing.T, s *target) {
 }
 
 // A SQL caller or the Go package can store a header that is not Latin-1. Every package must replay that response.
+// The low bytes of 不 and 上 are CR and LF.
 func checkForeignHeaders(t *testing.T, s *target) {
-	for stored, want := range map[string]string{"订单 😀": "订单 😀", "\uFDD0\u00b6\u00a9": "\xb6\xa9"} {
-		r := newRequest("/echo")
-		s.exec(t, `SELECT guard.complete($1, $2, fence, 202, jsonb_build_object('ETag', $4::text), 'stored')
-			FROM guard.claim($1, $2, 'POST /echo', sha256($3))`, alice, r.id, []byte(r.body), stored)
-		got := s.expect(t, r, "202 replay")
-		require.Equal(t, "stored", got.body)
-		if s.runtime != "java" { // The servlet container decides how such a value is sent.
-			require.Equal(t, want, got.header.Get("ETag"))
+	for stored, want := range map[string]string{"不上 😀": "不上 😀", "\uFDD0\u00b6\u00a9": "\xb6\xa9"} {
+		for _, others := range []string{`{}`, `{"Content-Length": "6"}`} {
+			r := newRequest("/echo")
+			s.exec(t, `SELECT guard.complete($1, $2, fence, 202,
+					jsonb_build_object('ETag', $4::text, 'Content-Disposition', $4::text) || $5::text::jsonb, 'stored')
+				FROM guard.claim($1, $2, 'POST /echo', sha256($3))`, alice, r.id, []byte(r.body), stored, others)
+			got := s.expect(t, r, "202 replay")
+			require.Equal(t, "stored", got.body)
+			if s.runtime != "java" { // The servlet container decides how such a value is sent.
+				require.Equal(t, []string{want, want}, []string{got.header.Get("ETag"), got.header.Get("Content-Disposition")})
+			}
 		}
 	}
 }

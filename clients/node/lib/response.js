@@ -54,6 +54,21 @@ function decodeHeader (stored) {
   return /[\u0100-\uffff]/.test(value) ? Buffer.from(value).toString('latin1') : value
 }
 
+/**
+ * Ends the response. Once Node.js knows the body's length, it reads Content-Disposition as UTF-8 and sends only the low
+ * byte of each character, which can be a line break. So a value beyond ASCII is written before the length is known.
+ * @type {(res: Response, body: Buffer) => void}
+ */
+function sendBody (res, body) {
+  if (/[\x80-\xff]/.test(String(res.getHeader('Content-Disposition')))) {
+    const length = res.getHeader('Content-Length')
+    res.removeHeader('Content-Length')
+    if (length !== undefined) res.setHeader('Content-Length', length)
+    res.writeHead(res.statusCode)
+  }
+  res.end(body)
+}
+
 /** @type {(res: Response, outcome: Row | string) => void} */
 function sendOutcome (res, row) {
   if (res.headersSent) return // for example, a timeout middleware has already responded
@@ -72,11 +87,11 @@ function sendOutcome (res, row) {
   }
   res.statusCode = row.status
   res.setHeader('Idempotency-Replayed', 'true')
-  if (!decoder) return void res.end(body)
+  if (!decoder) return sendBody(res, body)
   // The body is decoded as a stream, because it may grow by any factor. After an error, pipeline closes the connection.
   for (const name of ['Content-Encoding', 'Content-Length']) res.removeHeader(name)
   res.writeHead(row.status)
   pipeline(decoder.end(body), res, () => {})
 }
 
-module.exports = { sendOutcome }
+module.exports = { sendBody, sendOutcome }

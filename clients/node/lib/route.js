@@ -21,7 +21,7 @@ const { isChooser, joinClient, joinOption } = require('./layers')
 const { serializeNote } = require('./note')
 const { readOptions, readScope } = require('./options')
 const { callOption, findKey, readBody, readHeaderKey } = require('./request')
-const { sendOutcome } = require('./response')
+const { sendBody, sendOutcome } = require('./response')
 const { formatScope, hasOnePart, isScopeMissing } = require('./scope')
 const { STAND_IN_HINT, createWarner, testing } = require('./setup')
 
@@ -186,7 +186,7 @@ class Route {
     if (joined && req.emit !== emit) req.emit = emit
     const replacement = await attempt.finish(response, hasFailed())
     if (replacement && (response || attempt.waitedForItself)) capture.flush(null, () => sendOutcome(res, replacement))
-    else capture.flush(response, () => response ? res.end(response.body) : res.destroy())
+    else capture.flush(response, () => response ? sendBody(res, response.body) : res.destroy())
   }
 }
 

@@ -48,3 +48,18 @@ test('a replay is decoded as its client reads it', async (t) => {
   }
   assert.ok(process.resourceUsage().maxRSS < 512 * 1024, 'the process stays below 512 MB')
 })
+
+test('a file name in UTF-8 keeps its bytes in the response and in its replay', async (t) => {
+  const disposition = Buffer.from('attachment; filename="上海发票.pdf"').toString('latin1')
+  for (const length of [{}, { 'Content-Length': 3 }]) {
+    const { url } = await serve(t, guard.express({ scope: 'shop' }), (req, res) =>
+      res.writeHead(201, { 'Content-Disposition': disposition, ...length }).end(Buffer.from('PDF')))
+    const headers = { 'Idempotency-Key': createKey() }
+    for (const replayed of [null, 'true']) {
+      const response = await fetch(url, { method: 'POST', headers })
+      assert.equal(response.headers.get('Idempotency-Replayed'), replayed)
+      assert.equal(response.headers.get('Content-Disposition'), disposition)
+      assert.equal(await response.text(), 'PDF')
+    }
+  }
+})
