@@ -1,27 +1,25 @@
 package api
 
 import (
+	"encoding/json"
 	"log/slog"
+	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 
+	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/gorilla/mux"
-	"github.com/pb33f/libopenapi"
-	v3 "github.com/pb33f/libopenapi/datamodel/high/v3"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/httpserver"
 )
 
-func document(t *testing.T) *v3.Document {
+func document(t *testing.T) *openapi3.T {
 	t.Helper()
-	document, err := libopenapi.NewDocument(openAPI)
+	model, err := openapi3.NewLoader().LoadFromData(openAPI)
 	require.NoError(t, err)
-	model, err := document.BuildV3Model()
-	require.NoError(t, err)
-	return &model.Model
+	return model
 }
 
 func TestOpenAPIHasEveryRouteAndNoOther(t *testing.T) {
@@ -38,9 +36,9 @@ func TestOpenAPIHasEveryRouteAndNoOther(t *testing.T) {
 		}
 		return nil
 	}))
-	for path, item := range document(t).Paths.PathItems.FromOldest() {
-		for method := range item.GetOperations().FromOldest() {
-			described = append(described, strings.ToUpper(method)+" "+path)
+	for path, item := range document(t).Paths.Map() {
+		for method := range item.Operations() {
+			described = append(described, method+" "+path)
 		}
 	}
 	slices.Sort(routed)
@@ -57,20 +55,22 @@ func TestOpenAPIHasEveryProblemAndNoOther(t *testing.T) {
 	for _, kind := range apiProblems() {
 		problem := kind.Problem()
 		known[kind.Code()] = problem.Status
-		example := model.Components.Examples.GetOrZero(kind.Code())
+		example := model.Components.Examples[kind.Code()]
 		require.NotNil(t, example, "components.examples has no %s", kind.Code())
 		var described httpserver.Problem
-		require.NoError(t, example.Value.Decode(&described))
+		text, err := json.Marshal(example.Value.Value)
+		require.NoError(t, err)
+		require.NoError(t, json.Unmarshal(text, &described))
 		problem.Detail = ""
 		require.Equal(t, problem, described)
 	}
-	require.Len(t, known, model.Components.Examples.Len())
+	require.Len(t, known, len(model.Components.Examples))
 
 	answered := map[string]bool{}
-	for path, item := range model.Paths.PathItems.FromOldest() {
-		for method, operation := range item.GetOperations().FromOldest() {
-			for status, response := range operation.Responses.Codes.FromOldest() {
-				for _, code := range problemsOf(response) {
+	for path, item := range model.Paths.Map() {
+		for method, operation := range item.Operations() {
+			for status, response := range operation.Responses.Map() {
+				for _, code := range problemsOf(response.Value) {
 					require.Equal(t, strconv.Itoa(known[code]), status, "%s %s: %s", method, path, code)
 					answered[code] = true
 				}
@@ -84,9 +84,9 @@ func TestOpenAPIHasEveryProblemAndNoOther(t *testing.T) {
 	}
 }
 
-func problemsOf(response *v3.Response) []string {
-	if response.Content == nil || response.Content.GetOrZero(httpserver.ProblemType) == nil {
+func problemsOf(response *openapi3.Response) []string {
+	if response.Content[httpserver.ProblemType] == nil {
 		return nil
 	}
-	return slices.Collect(response.Content.GetOrZero(httpserver.ProblemType).Examples.KeysFromOldest())
+	return slices.Collect(maps.Keys(response.Content[httpserver.ProblemType].Examples))
 }

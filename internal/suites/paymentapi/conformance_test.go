@@ -2,58 +2,19 @@ package paymentapi_test
 
 import (
 	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 
-	"github.com/pb33f/libopenapi"
-	validator "github.com/pb33f/libopenapi-validator"
-	"github.com/pb33f/libopenapi-validator/config"
-	validation "github.com/pb33f/libopenapi-validator/errors"
-	"github.com/pb33f/libopenapi-validator/helpers"
-	v3 "github.com/pb33f/libopenapi/datamodel/high/v3"
+	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/stretchr/testify/require"
-
-	"github.com/payonce/payonce/internal/httpserver"
 )
-
-// described holds openapi.yaml and the validator that checks requests and responses
-// against it.
-type described struct {
-	// turn serializes the use of the validator, whose cache of compiled schemas is not safe for concurrent use.
-	turn      *sync.Mutex
-	validator validator.Validator
-	model     *v3.Document
-}
-
-// description loads openapi.yaml once. Validation is strict, so a header that the document does not name is an error.
-// Unknown JSON fields are left to the document's schemas, which forbid them.
-var description = sync.OnceValues(func() (described, error) {
-	text, err := os.ReadFile("../../api/openapi.yaml")
-	if err != nil {
-		return described{}, err
-	}
-	document, err := libopenapi.NewDocument(text)
-	if err != nil {
-		return described{}, err
-	}
-	model, err := document.BuildV3Model()
-	if err != nil {
-		return described{}, err
-	}
-	made, errs := validator.NewValidator(document, config.WithStrictMode(), config.WithFormatAssertions(),
-		config.WithStrictIgnorePaths("$.body", "$.body.**"), config.WithStrictIgnoredHeadersExtra("Content-Encoding", "Sec-Fetch-Mode"))
-	return described{turn: new(sync.Mutex), validator: made, model: &model.Model}, errors.Join(errs...)
-})
 
 // conforming fails the test if the API sends a response that openapi.yaml does not
 // describe, or accepts a request that openapi.yaml does not allow.
@@ -101,90 +62,6 @@ func TestResponsesDoNotWaitForValidation(t *testing.T) {
 	for _, response := range h.notify("order-1", "paid", 2, true) {
 		require.True(t, response.accepted(), "%+v", response)
 	}
-}
-
-func (d described) check(r *http.Request, answer *recorded) error {
-	response := &http.Response{
-		StatusCode: answer.status, Header: answer.Header().Clone(), Body: io.NopCloser(bytes.NewReader(answer.body.Bytes())), Request: r,
-	}
-	if answer.status == http.StatusNotFound || answer.status == http.StatusMethodNotAllowed {
-		if _, known := d.operation(r); !known || strings.Contains(r.URL.Path, "/../") { // the validator refuses such a path
-			// openapi.yaml describes the response to an unknown path or method only in prose, so the
-			// validator cannot check it.
-			return d.unlisted(answer)
-		}
-	}
-	d.turn.Lock()
-	defer d.turn.Unlock()
-	_, wrong := d.validator.GetResponseBodyValidator().ValidateResponseBody(r, response)
-	if answer.status == http.StatusCreated {
-		_, more := d.validator.ValidateHttpRequestSync(r)
-		wrong = append(wrong, more...)
-	}
-	if len(wrong) == 0 && r.Method != http.MethodHead && answer.Header().Get("Content-Type") == httpserver.ProblemType {
-		return d.checkProblem(r, answer)
-	}
-	return joined(wrong)
-}
-
-// checkProblem requires a problem to be among the examples of its response, because all problems share one schema.
-func (d described) checkProblem(r *http.Request, answer *recorded) error {
-	var got, want struct {
-		Type, Title, Code, Retry string
-		Status                   int
-	}
-	if err := json.Unmarshal(answer.body.Bytes(), &got); err != nil {
-		return err
-	}
-	operation, known := d.operation(r)
-	if !known {
-		return fmt.Errorf("problem %+v belongs to no operation", got)
-	}
-	response := operation.Responses.FindResponseByCode(answer.status)
-	example := response.Content.GetOrZero(httpserver.ProblemType).Examples.GetOrZero(got.Code)
-	if example == nil || example.Value.Decode(&want) != nil || got != want {
-		return fmt.Errorf("problem %+v is not among the examples", got)
-	}
-	return nil
-}
-
-// operation returns the operation in openapi.yaml that matches the request's path and method.
-func (d described) operation(r *http.Request) (*v3.Operation, bool) {
-	fits := func(want, got string) bool { return want == got || strings.HasPrefix(want, "{") && got != "" }
-	for path, item := range d.model.Paths.PathItems.FromOldest() {
-		if slices.EqualFunc(strings.Split(path, "/"), strings.Split(r.URL.EscapedPath(), "/"), fits) {
-			operation := helpers.ExtractOperation(r, item)
-			return operation, operation != nil
-		}
-	}
-	return nil, false
-}
-
-// unlisted checks the 404 or 405 response to a path or method that openapi.yaml does not list.
-func (d described) unlisted(answer *recorded) error {
-	var problem struct{ Code string }
-	if err := json.Unmarshal(answer.body.Bytes(), &problem); err != nil {
-		return err
-	}
-	want := map[int]string{http.StatusNotFound: "not_found", http.StatusMethodNotAllowed: "method_not_allowed"}
-	if problem.Code != want[answer.status] || answer.Header().Get("Content-Type") != "application/problem+json" {
-		return fmt.Errorf("%d with problem %q", answer.status, problem.Code)
-	}
-	if answer.status == http.StatusMethodNotAllowed && answer.Header().Get("Allow") == "" {
-		return errors.New("405 without Allow")
-	}
-	return nil
-}
-
-func joined(wrong []*validation.ValidationError) error {
-	var all []error
-	for _, one := range wrong {
-		all = append(all, one)
-		for _, detail := range one.SchemaValidationErrors {
-			all = append(all, fmt.Errorf("%s at %s", detail.Reason, detail.KeywordLocation))
-		}
-	}
-	return errors.Join(all...)
 }
 
 type teed struct {
@@ -236,8 +113,7 @@ func TestOpenAPIDocumentIsValid(t *testing.T) {
 	t.Parallel()
 	document, err := description()
 	require.NoError(t, err)
-	valid, wrong := document.validator.ValidateDocument()
-	require.True(t, valid, "%v", joined(wrong))
+	require.NoError(t, document.model.Validate(t.Context(), openapi3.EnableSchemaFormatValidation()))
 }
 
 // The other tests rely on the OpenAPI check in conforming. This test shows that the check really rejects responses
@@ -260,9 +136,9 @@ func TestResponsesMissingFromOpenAPIAreFound(t *testing.T) {
 		"right":                {status: 200, body: order + "}"},
 		"right problem":        {status: 404, contentType: "application/problem+json", body: base + `not_found",` + problem},
 		"wrong type of amount": {status: 200, body: strings.Replace(order, `"amount":1`, `"amount":"1"`, 1) + "}", wrong: "amount"},
-		"unknown status":       {status: 200, body: strings.Replace(order, "paid", "lost", 1) + "}", wrong: "enum"},
+		"unknown status":       {status: 200, body: strings.Replace(order, "paid", "lost", 1) + "}", wrong: "must be one of"},
 		"unknown member":       {status: 200, body: order + `,"colour":"red"}`, wrong: "colour"},
-		"missing member":       {status: 200, body: `{"order_id":"o"}`, wrong: "required"},
+		"missing member":       {status: 200, body: `{"order_id":"o"}`, wrong: "missing properties"},
 		"no time":              {status: 200, body: strings.Replace(order, "00:00:00Z", "noon", 1) + "}", wrong: "date-time"},
 		"not JSON":             {status: 200, body: "paid", wrong: "decode"},
 		"unlisted status code": {status: 418, body: order + "}", wrong: "418"},
@@ -296,4 +172,25 @@ func TestResponsesMissingFromOpenAPIAreFound(t *testing.T) {
 			require.ErrorContains(t, wrong, test.wrong)
 		})
 	}
+}
+
+func TestRequestsMissingFromOpenAPIAreFound(t *testing.T) {
+	t.Parallel()
+	document, err := description()
+	require.NoError(t, err)
+	document.turn.Lock()
+	defer document.turn.Unlock()
+	const order = `{"order_id":"o","amount":1,"currency":"CNY"`
+	check := func(query, body string, header http.Header) error {
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/orders"+query, strings.NewReader(body))
+		r.Header = http.Header{"Authorization": {"Bearer k"}, "Idempotency-Key": {"k"}, "Content-Type": {"application/json"}}
+		maps.Copy(r.Header, header)
+		return document.checkRequest(t.Context(), document.findRoute(r))
+	}
+	require.NoError(t, check("", order+"}", nil))
+	require.ErrorContains(t, check("?colour=red", order+"}", nil), "colour")
+	require.ErrorContains(t, check("", order+`,"colour":"red"}`, nil), "colour")
+	require.ErrorContains(t, check("", order+"}", http.Header{"X-Colour": {"red"}}), "X-Colour")
+	require.ErrorContains(t, check("", order+"}", http.Header{"Idempotency-Key": nil}), "Idempotency-Key")
+	require.ErrorContains(t, check("", order+"}", http.Header{"Authorization": nil}), "bearer")
 }

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"testing"
 
-	v3 "github.com/pb33f/libopenapi/datamodel/high/v3"
+	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
@@ -30,11 +30,9 @@ func TestOpenAPIExampleWithItemsIsPaid(t *testing.T) {
 	h := setup(t)
 	document, err := description()
 	require.NoError(t, err)
-	path := document.model.Paths.PathItems.GetOrZero
-	example := func(operation *v3.Operation) string {
-		var value map[string]any
-		require.NoError(t, operation.RequestBody.Content.GetOrZero("application/json").Example.Decode(&value))
-		body, err := json.Marshal(value)
+	path := document.model.Paths.Value
+	example := func(operation *openapi3.Operation) string {
+		body, err := json.Marshal(operation.RequestBody.Value.Content["application/json"].Example)
 		require.NoError(t, err)
 		return string(body)
 	}
