@@ -10,6 +10,7 @@ import asyncpg
 import payonce
 import psycopg
 from fastapi import Response
+from payonce._postgres.drivers import Link
 from psycopg_pool import AsyncConnectionPool, ConnectionPool
 from support import URL, AppTest, admin, count_keys, count_writes, is_free, with_driver
 
@@ -119,6 +120,28 @@ class PsycopgTest(AppTest):
         resume.set()
         self.assertEqual(await first, "201")
         await self.expect("201")
+
+    async def test_cancelling_a_claim_leaves_its_connection_to_the_retry(self) -> None:
+        self.route()(lambda: None)
+        commit, links, cancellations = Link.commit, [], []
+
+        async def lose_first_reply(link, call, deadline, role):
+            row = await commit(link, call, deadline, role)
+            links.append(link)
+            if len(links) == 1:
+                link.is_broken = True
+                deadline.set_remaining(0)
+                raise deadline.build_error()
+            return row
+
+        with (
+            patch.object(Link, "commit", lose_first_reply),
+            patch.multiple("payonce._claims.key", spawn=cancellations.append, _CANCEL_PAUSES=(0, 0)),
+        ):
+            await self.expect("503 database_unavailable")
+            await cancellations.pop()
+            await self.expect("201")
+        self.assertEqual(len(set(links)), 2)
 
     async def test_any_text_is_stored(self) -> None:
         text = "';\\ %s $1 --"

@@ -60,6 +60,7 @@ class Key:
         self._schema: str | None = None
         self._role: str | None = None
         self._inside: Fetch | None = None
+        self._claims_apart = False
         self._holder: tuple[Pool, Link] | None = None
         self._lease: Lease | None = None
         self.renew_beside: Spare | None = None
@@ -100,7 +101,8 @@ class Key:
         try:
             for pause in _CANCEL_PAUSES:
                 await sleep(pause)
-                await self._try_call("cancel", (*self._name, self._token), _CANCEL_TIMEOUT)
+                # If claims use the guard's pool, leave the connection to them: on a busy machine they time out while opening their own.
+                await self._try_call("cancel", (*self._name, self._token), _CANCEL_TIMEOUT, is_brief=not self._claims_apart)
         finally:
             _cancellations.release()
 
@@ -136,6 +138,7 @@ class Key:
 
     async def claim_apart(self) -> Row:
         """Claims the key on one of the guard's own connections."""
+        self._claims_apart = True
         call = (self._statements["claim"], (*self._list_open_args(), self._schema, self.note))
         return self._accept_row(await self._commit(call, self.deadline))
 
@@ -222,10 +225,10 @@ class Key:
         if self._lease:
             self._lease.stop()
 
-    async def _try_call(self, name: str, args: Row, timeout: float) -> None:
+    async def _try_call(self, name: str, args: Row, timeout: float, is_brief: bool = True) -> None:
         call, deadline = (self._statements[name], args), Deadline(timeout)
         try:
-            await deadline.repeat(lambda: self.database.commit(call, deadline, self._role, is_brief=True))
+            await deadline.repeat(lambda: self.database.commit(call, deadline, self._role, is_brief))
         except Exception as error:
             log.warning("the statement %r failed for an idempotency key: %s", name, error)
 
