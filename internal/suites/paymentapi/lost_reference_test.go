@@ -2,6 +2,7 @@ package paymentapi_test
 
 import (
 	"net/http"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -43,18 +44,47 @@ func TestDerivedReferenceProvesAStatementsPaymentOurs(t *testing.T) {
 // The buyer has paid, but the database has lost the order. Alipay omits the mark, so payonce cannot prove that the
 // payment is ours. The shop creates a payment page for the same order, which reuses the lost payment's reference. Then
 // the shop tries to charge the buyer's payment code. payonce must refuse this debit, or the buyer would pay twice.
+//
+// A payment page is created even if the order's look-up fails or times out. So the debit must be refused whether
+// payonce finds the lost payment before the page or after it.
 func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
 	t.Parallel()
-	p := newPurchase(t, alipayCode)
-	p.simulator.SetWalletRules(pspsim.WalletRules{OmitPassback: true})
-	p.complete()
-	p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, guard.idempotency_keys CASCADE")
-	p.execOnEachNode("SELECT guard.mark_loss(now() - interval '2 hours')")
+	for name, isFoundEarly := range map[string]bool{"found before the page": true, "found after the page": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var isUnreachable atomic.Bool
+			p := newPurchase(t, alipayCode, func(o *setupOptions) {
+				o.seen = func(*http.Request) {
+					if isUnreachable.Load() {
+						panic(http.ErrAbortHandler)
+					}
+				}
+			})
+			p.simulator.SetWalletRules(pspsim.WalletRules{OmitPassback: true})
+			p.complete()
+			merchant, _ := p.findOnlyCharge()
+			p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, guard.idempotency_keys CASCADE")
+			p.execOnEachNode("SELECT guard.mark_loss(now() - interval '2 hours')")
 
-	p.expect(p.chargeBy("page", alipayLink), http.StatusCreated, "status", "pending")
-	p.exec("UPDATE payments.movements SET created_at = now() + interval '1 hour'") // The payment is much older than the page.
-	p.expect(p.chargeBy("code", alipayCode), http.StatusConflict, "code", "charge_in_progress")
-	p.expectCases("earlier_payment", "unverified_payment")
-	require.Equal(t, 1, p.calls("charge"))
-	p.expectLedger("charge 1000")
+			cases := []string{"earlier_payment"}
+			if isFoundEarly { // The request's own look-up could time out on a busy machine.
+				_, err := p.served.Recovery.LookUp(t.Context(), merchant, "order1", false)
+				require.NoError(t, err)
+				cases = append(cases, "unverified_payment")
+			}
+			isUnreachable.Store(!isFoundEarly)
+			p.expect(p.chargeBy("page", alipayLink), http.StatusCreated, "status", "pending")
+			isUnreachable.Store(false)
+			p.exec("UPDATE payments.movements SET created_at = now() + interval '1 hour'") // The payment is much older than the page.
+
+			debit := p.chargeBy("code", alipayCode)
+			if debit.status == http.StatusServiceUnavailable { // Its look-up timed out, so the shop retries.
+				debit = p.chargeBy("code", alipayCode)
+			}
+			p.expect(debit, http.StatusConflict, "code", "charge_in_progress")
+			p.expectCases(cases...)
+			require.Equal(t, 1, p.calls("charge"))
+			p.expectLedger("charge 1000")
+		})
+	}
 }
