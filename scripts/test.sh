@@ -54,6 +54,19 @@ run_files() {
     run_tests "$@" -run "^($names)\$" "${packages[@]}"
 }
 
+# Like run_files, but runs the conformance tests first and alone. Their apps fill the processors by themselves, and beside
+# other packages their claims time out.
+run_slow_files() {
+    local files conformance others status=0
+    files=$(cat)
+    if conformance=$(grep /clients/conformance/ <<<"$files") && others=$(grep -v /clients/conformance/ <<<"$files"); then
+        run_files "$@" <<<"$conformance" || status=1
+        files=$others
+    fi
+    run_files "$@" < <(grep . <<<"$files")
+    return $status
+}
+
 # These tests of the simulation run for each change, with the histories of the seeds 1 to 100.
 change_simulations='TestRegressionSeeds|TestBroken'
 
@@ -80,13 +93,7 @@ fast)
     run_tests "$@"
     ;;
 slow)
-    slow=$(list_added_files '' slow "${@:-./...}")
-    if [ $# = 0 ]; then
-        # The conformance apps fill the processors by themselves. Beside other packages, their claims time out.
-        grep /clients/conformance/ <<<"$slow" | run_files -tags slow -short || failed=1
-        slow=$(grep -v /clients/conformance/ <<<"$slow")
-    fi
-    run_files -tags slow -short < <(grep . <<<"$slow")
+    list_added_files '' slow "${@:-./...}" | run_slow_files -tags slow -short
     ;;
 nightly)
     # Run the nightly-only tests, and the slow tests of each file that skips some cases under -short.
@@ -96,7 +103,7 @@ nightly)
         while read -r file; do
             if grep -qsE 'testing\.Short|tier\.Includes' "$file"; then echo "$file"; fi
         done <<<"$slow"
-    } | sort | PAYONCE_TEST_TIER=nightly run_files -tags slow,nightly -timeout 120m
+    } | sort | PAYONCE_TEST_TIER=nightly run_slow_files -tags slow,nightly -timeout 120m
     ;;
 race)
     if [ $# = 0 ]; then
