@@ -123,9 +123,11 @@ class PsycopgTest(AppTest):
 
     async def test_cancelling_a_claim_leaves_its_connection_to_the_retry(self) -> None:
         self.route()(lambda: None)
-        commit, links, cancellations = Link.commit, [], []
+        commit = Link.commit
+        links: list[Link] = []
+        cancellations: list[Any] = []
 
-        async def lose_first_reply(link, call, deadline, role):
+        async def lose_first_reply(link: Any, call: Any, deadline: Any, role: Any) -> Any:
             row = await commit(link, call, deadline, role)
             links.append(link)
             if len(links) == 1:
