@@ -94,13 +94,13 @@ type eventLists struct {
 	finished sync.Map
 }
 
-// awaitList calls startList, and waits at most payments.LookupTime for the result. It returns true if the list is
+// awaitList calls startList, and waits at most r.lookupTime for the result. It returns true if the list is
 // done: it was read late enough to be complete (see eventList.lag), and its events were applied.
 func (r *Recovery) awaitList(ctx context.Context, window lossWindow, list eventList) bool {
 	if window.DetectedAt == nil || slices.Contains(window.Listed, list.name()) {
 		return true
 	}
-	ctx, cancel := limitWait(ctx, payments.LookupTime)
+	ctx, cancel := limitWait(ctx, r.lookupTime)
 	defer cancel()
 	return awaitReading(ctx, r.startList(window, list))
 }
@@ -272,7 +272,7 @@ func (r *Recovery) lookUpElsewhere(ctx context.Context, list eventList, mark psp
 	var merchant string
 	err := r.service.PatientDatabase().QueryRow(ctx, findChargeOwnerSQL, mark.ChargeID, r.service.NumberPrefixes()[list.account], mark.OrderID).Scan(&merchant)
 	if err == nil && merchant != "" {
-		_, err = r.lookUp(ctx, orderLookup{merchant: merchant, orderID: mark.OrderID, cause: forSweep, within: payments.LookupTime, except: list.provider})
+		_, err = r.lookUp(ctx, orderLookup{merchant: merchant, orderID: mark.OrderID, cause: forSweep, within: r.lookupTime, except: list.provider})
 	}
 	return err
 }

@@ -84,7 +84,7 @@ func (r *Recovery) LookUp(ctx context.Context, merchant, orderID string, dryRun 
 
 // LookUpForRequest implements payments.Config.LookUp.
 func (r *Recovery) LookUpForRequest(ctx context.Context, merchant, orderID string, price money.Money) error {
-	_, err := r.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, cause: forRequest, price: price, within: payments.LookupTime})
+	_, err := r.lookUp(ctx, orderLookup{merchant: merchant, orderID: orderID, cause: forRequest, price: price, within: r.lookupTime})
 	return err
 }
 

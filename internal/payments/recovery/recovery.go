@@ -53,6 +53,9 @@ type Recovery struct {
 	log     *slog.Logger
 	listLag *time.Duration // nil: each provider's own
 
+	// lookupTime is payments.LookupTime, except in tests.
+	lookupTime time.Duration
+
 	// windowSeenAt is when this server last saw a recovery window that was open for all orders. A window that has been
 	// narrowed to the accounts and orders that are still unchecked does not count.
 	windowSeenAt atomic.Pointer[time.Time]
@@ -60,7 +63,7 @@ type Recovery struct {
 
 // New creates a Recovery without calling the database.
 func New(service *payments.Service, log *slog.Logger) *Recovery {
-	return &Recovery{id: rand.Text(), service: service, layout: citus.NewLayout(service.Database(), log), log: log}
+	return &Recovery{id: rand.Text(), service: service, layout: citus.NewLayout(service.Database(), log), log: log, lookupTime: payments.LookupTime}
 }
 
 // WithWitness makes r run the given Witness's periodic check for lost commits. Pass the Witness that the payment
@@ -75,6 +78,13 @@ func (r *Recovery) WithWitness(witness *Witness) *Recovery {
 // card can be debited twice.
 func (r *Recovery) WithListLag(lag time.Duration) *Recovery {
 	r.listLag = &lag
+	return r
+}
+
+// WithLookupTime replaces payments.LookupTime as the limit on waiting for a look-up, so that a test's result does not
+// depend on the speed of the machine.
+func (r *Recovery) WithLookupTime(limit time.Duration) *Recovery {
+	r.lookupTime = limit
 	return r
 }
 

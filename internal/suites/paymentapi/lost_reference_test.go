@@ -62,14 +62,11 @@ func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
 			})
 			p.simulator.SetWalletRules(pspsim.WalletRules{OmitPassback: true})
 			p.complete()
-			merchant, _ := p.findOnlyCharge()
 			p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, guard.idempotency_keys CASCADE")
 			p.execOnEachNode("SELECT guard.mark_loss(now() - interval '2 hours')")
 
 			cases := []string{"earlier_payment"}
-			if isFoundEarly { // The request's own look-up could time out on a busy machine.
-				_, err := p.served.Recovery.LookUp(t.Context(), merchant, "order1", false)
-				require.NoError(t, err)
+			if isFoundEarly {
 				cases = append(cases, "unverified_payment")
 			}
 			isUnreachable.Store(!isFoundEarly)
@@ -77,11 +74,7 @@ func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
 			isUnreachable.Store(false)
 			p.exec("UPDATE payments.movements SET created_at = now() + interval '1 hour'") // The payment is much older than the page.
 
-			debit := p.chargeBy("code", alipayCode)
-			if debit.status == http.StatusServiceUnavailable { // Its look-up timed out, so the shop retries.
-				debit = p.chargeBy("code", alipayCode)
-			}
-			p.expect(debit, http.StatusConflict, "code", "charge_in_progress")
+			p.expect(p.chargeBy("code", alipayCode), http.StatusConflict, "code", "charge_in_progress")
 			p.expectCases(cases...)
 			require.Equal(t, 1, p.calls("charge"))
 			p.expectLedger("charge 1000")

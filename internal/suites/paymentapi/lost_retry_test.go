@@ -3,6 +3,8 @@ package paymentapi_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -12,8 +14,9 @@ import (
 )
 
 // loseRetry simulates a failover that loses the retry of a refund. It saves the refund rows, calls the function retry,
-// and puts the saved rows back. It then runs the recovery, which looks the order up at the providers.
-func (p *purchase) loseRetry(retry func()) {
+// and puts the saved rows back. It then runs the recovery, which looks the order up at the providers. The
+// look-up must finish for every provider except those named in unchecked.
+func (p *purchase) loseRetry(retry func(), unchecked ...string) {
 	p.t.Helper()
 	p.deliver(p.takeWebhooks())
 	var backup, merchant string
@@ -29,7 +32,7 @@ func (p *purchase) loseRetry(retry func()) {
 	p.exec("SELECT payments.open_recovery(now())")
 	lookup, err := p.served.Recovery.LookUp(p.t.Context(), merchant, "order1", false)
 	require.NoError(p.t, err)
-	require.Empty(p.t, lookup.Unchecked)
+	require.ElementsMatch(p.t, unchecked, lookup.Unchecked)
 }
 
 func TestRecoveryFindsTheLostRetryOfARefund(t *testing.T) {
@@ -76,6 +79,36 @@ func TestRecoveryFindsTheLostRetryOfARefund(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The look-up times out while Stripe's event list is being read. The client's retry must wait for that list.
+func TestLostRetryIsNotPaidAgainWhileTheEventListHangs(t *testing.T) {
+	t.Parallel()
+	released := make(chan struct{})
+	release := sync.OnceFunc(func() { close(released) })
+	defer release()
+	p := newPurchase(t, stripeElement, func(o *setupOptions) {
+		o.seen = func(r *http.Request) {
+			if strings.HasSuffix(r.URL.Path, "/events") {
+				<-released
+			}
+		}
+	})
+	p.served.Recovery.WithLookupTime(100 * time.Millisecond)
+	p.complete()
+	p.failRefund("k1")
+	p.loseRetry(func() {
+		p.advance(2 * time.Minute)
+		p.expect(p.refund("k2", "R1"), http.StatusCreated)
+	}, "stripe")
+	p.expect(p.refund("k2", "R1"), http.StatusServiceUnavailable)
+
+	p.served.Recovery.WithLookupTime(time.Minute)
+	release()
+	p.expect(p.refund("k2", "R1"), http.StatusCreated, "status", "succeeded")
+	p.expectOrder("refunded", 300)
+	require.Equal(t, 2, p.calls("refund"))
+	p.expectLedger("charge 1000", "refund 300")
 }
 
 // Attempt 1 of a refund is declined, attempt 2 is accepted, and the database loses both. A day later, the client

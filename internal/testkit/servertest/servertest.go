@@ -4,6 +4,7 @@ package servertest
 import (
 	"log/slog"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -30,5 +31,7 @@ func NewOn(t testing.TB, pool *pgxpool.Pool, providers []psp.Provider, config se
 	served, err := server.New(t.Context(), pool, merchants.Set{"": {Providers: providers}}, config, log)
 	require.NoError(t, err)
 	served.Recovery.WithListLag(0) // The simulator's lists are current unless a test makes them lag.
+	// On a busy Citus cluster, a look-up can exceed the default limit. The lostcommits suite tests that limit.
+	served.Recovery.WithLookupTime(20 * time.Second)
 	return served
 }
