@@ -145,6 +145,31 @@ class PsycopgTest(AppTest):
             await self.expect("201")
         self.assertEqual(len(set(links)), 2)
 
+    async def test_cancellation_that_hangs_is_sent_again(self) -> None:
+        self.route()(lambda: None)
+        commit = Link.commit
+        calls: list[Any] = []
+        cancellations: list[Any] = []
+
+        async def disturb(link: Any, call: Any, deadline: Any, role: Any) -> Any:
+            calls.append(call)
+            row = await commit(link, ("SELECT 1 FROM pg_sleep(90)", ()) if len(calls) == 2 else call, deadline, role)
+            if len(calls) == 1:
+                deadline.set_remaining(0)
+                raise deadline.build_error()
+            return row
+
+        with (
+            patch.object(Link, "commit", disturb),
+            patch.multiple("payonce._claims.key", spawn=cancellations.append, _CANCEL_PAUSES=(0,), FINISH_TIMEOUT=1),
+        ):
+            await self.expect("503 database_unavailable")
+            self.assertEqual(count_keys(self.key), 1)
+            with patch.object(self.guard._database, "claim_timeout", 2):
+                await cancellations.pop()
+        self.assertEqual(count_keys(self.key), 0)
+        await self.expect("201")
+
     async def test_any_text_is_stored(self) -> None:
         text = "';\\ %s $1 --"
 

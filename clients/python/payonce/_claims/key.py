@@ -227,8 +227,15 @@ class Key:
 
     async def _try_call(self, name: str, args: Row, timeout: float, is_brief: bool = True) -> None:
         call, deadline = (self._statements[name], args), Deadline(timeout)
+
+        async def try_once() -> Row:
+            # Split a long wait into several tries. Otherwise dead connections could fill the pool for all that time.
+            longest = max(FINISH_TIMEOUT, self.database.claim_timeout)
+            limit = Deadline(longest) if deadline.get_remaining() > longest else deadline
+            return await self.database.commit(call, limit, self._role, is_brief)
+
         try:
-            await deadline.repeat(lambda: self.database.commit(call, deadline, self._role, is_brief))
+            await deadline.repeat(try_once)
         except Exception as error:
             log.warning("the statement %r failed for an idempotency key: %s", name, error)
 
