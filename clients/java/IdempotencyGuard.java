@@ -1981,8 +1981,14 @@ public class IdempotencyGuard implements Filter {
          * PostgreSQL.
          */
         Row call(long timeoutMs, AtomicInteger sent, String sql, Object... arguments) throws SQLException {
+            long testTimeoutMs = Math.max(CLOSE_TIMEOUT_MS, claimTimeoutMs);
             for (Backoff backoff = new Backoff();;) {
                 try (Connection db = borrow(timeoutMs)) {
+                    // Test the connection before a long wait, so that a dead one does not use up the timeout. Shorter tries would not do, because
+                    // each would leave a backend waiting on the server.
+                    if (timeoutMs > testTimeoutMs) {
+                        commit(db, testTimeoutMs, "SELECT 1");
+                    }
                     sent.incrementAndGet();
                     return commit(db, timeoutMs, sql, arguments);
                 } catch (SQLException e) {

@@ -147,7 +147,10 @@ func (a *attempt) describeKey(name string, ok *bool, more ...any) statement {
 }
 
 func (a *attempt) tryCall(ctx context.Context, timeout time.Duration, name string, more ...any) {
-	if err := a.call(ctx, timeout, a.describeKey(name, new(bool), more...)); err != nil {
+	// Split a long wait into several tries. Otherwise dead connections could fill the pool for all that time.
+	if err := retry(ctx, timeout, func(ctx context.Context) error {
+		return a.call(ctx, max(finishTimeout, a.route.guard.limitClaim()), a.describeKey(name, new(bool), more...))
+	}); err != nil {
 		slog.WarnContext(ctx, "payonce: could not update an idempotency key", "statement", name, "error", err)
 	}
 }

@@ -176,6 +176,17 @@ const commitCall = (source, call, timeout, onSend) => withConnection(source, tim
   return row
 })
 
+/**
+ * Like commitCall, for a statement that may wait long. It first tests the connection, so that a dead one does not use up the timeout.
+ * Shorter tries would not do, because each would leave a backend waiting on the server.
+ * @type {(source: Source, call: Step, timeout: number, testTimeout: number) => Promise<void>}
+ */
+const commitSlowCall = (source, call, timeout, testTimeout) => withConnection(source, timeout, async (connection, deadline) => {
+  await connection.run([FIND_BACKEND], Math.min(deadline, performance.now() + testTimeout))
+  await connection.run([call], deadline)
+  connection.release()
+})
+
 /** @type {(pool: Pool) => boolean} */
 const isPoolFull = (pool) => pool.totalCount - pool.idleCount >= pool.options.max
 
@@ -192,6 +203,6 @@ const describePool = (pool, acquire) => ({
 })
 
 module.exports = {
-  ABORTED, CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, describePool, hasIdleClient,
+  ABORTED, CLAIM_TIMEOUT, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, commitSlowCall, describePool, hasIdleClient,
   isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline
 }

@@ -30,6 +30,31 @@ test('a claim whose reply is lost is cancelled, so that the retry runs as a firs
   }
 })
 
+test('a cancellation replaces a dead connection', async (t) => {
+  captureLog(t)
+  const [own, key, used] = [new Guard({ connectionString, claimTimeout: 10 }), createKey(), new Set()]
+  t.after(() => own.close())
+  const [{ run }, now] = [Connection.prototype, performance.now.bind(performance)]
+  let skipped = 0
+  t.mock.method(performance, 'now', () => now() + skipped)
+  const { mock } = t.mock.method(Connection.prototype, 'run', async function (steps, deadline) {
+    used.add(this.client)
+    const row = await run.call(this, steps, deadline)
+    if (!steps[0].values.includes(key)) return row
+    mock.restore()
+    for (const client of used) client.connection.stream.write = () => true
+    skipped += 60000
+    throw new Error('the reply was lost')
+  })
+  const attempt = (name) => own.run('jobs', name, null, ({ recovered }) => recovered)
+  await Promise.all([createKey(), createKey()].map(attempt))
+  assert.equal(used.size, 2, 'each of the two cancellations must get a dead connection')
+  await assert.rejects(attempt(key), UnavailableError)
+  assert.equal(await countKeys(key), 1)
+  await waitUntil(async () => await countKeys(key) === 0)
+  assert.deepEqual(await attempt(key), { value: false, replayed: false })
+})
+
 test('hold throws after another attempt has taken the key over', async (t) => {
   captureLog(t)
   const [key, client] = [createKey(), await admin.connect()]

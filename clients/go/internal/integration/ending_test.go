@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,6 +53,44 @@ func TestClaimWithALostReplyIsCancelled(t *testing.T) {
 		case <-time.After(time.Minute):
 			t.Fatal("the claim was not cancelled twice")
 		}
+	}
+}
+
+// silentConn drops the messages that isDropped selects, without an error.
+type silentConn struct {
+	net.Conn
+	isDropped func(message []byte) bool
+}
+
+func (c silentConn) Write(message []byte) (int, error) {
+	if c.isDropped(message) {
+		return len(message), nil
+	}
+	return c.Conn.Write(message)
+}
+
+// Both cancellations of a lost claim get a dead connection at first.
+func TestCancellationReplacesADeadConnection(t *testing.T) {
+	t.Parallel()
+	f, config := newFixture(t), must(pgxpool.ParseConfig(addSettings("sslmode", "disable")))
+	retry, dial := f.serve(func(context.Context) error { return nil }), config.ConnConfig.DialFunc
+	var cancels atomic.Int32
+	config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := dial(ctx, network, address)
+		return silentConn{lossyConn{conn, []byte("POST /"), []byte(f.key), make(chan struct{}, 100)}, func(message []byte) bool {
+			return bytes.Contains(message, []byte("cancel_request")) && cancels.Add(1) <= 2
+		}}, err
+	}
+	f.useGuard(must(guard.NewWithConfig(t.Context(), config, "guard")))
+	f.guard.SetClaimTimeout(time.Second)
+	for range 30 { // On a busy machine, a claim can time out before it is sent.
+		f.expect(f.serve(f.refuse), 0, unavailable)
+		if f.read("SELECT count(*) FROM guard.idempotency_keys WHERE key = $1", f.key) == 1 {
+			break
+		}
+	}
+	if got := f.sendWhile(retry, f.key, inProgress); got != "201" || cancels.Load() <= 2 {
+		t.Errorf("the retry got %q after %d cancellations", got, cancels.Load())
 	}
 }
 

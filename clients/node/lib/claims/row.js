@@ -5,7 +5,7 @@
 /** @import { Session } from '../transaction' */
 
 const { randomUUID } = require('node:crypto')
-const { isKeyLocked, isTransient } = require('../connection')
+const { FINISH_TIMEOUT, commitSlowCall, isKeyLocked, isTransient } = require('../connection')
 const { logDoubt, readTrace } = require('../note')
 const { sendRenewal } = require('../renewal')
 const { testing } = require('../setup')
@@ -95,7 +95,9 @@ class RowClaim {
     const { database, layer } = this.#settings
     const call = database.bind('cancel', [this.#identity.scope, this.#identity.key, token])
     try {
-      if (this.caller === database) return await database.call(call, CANCEL_TIMEOUT)
+      if (this.caller === database) {
+        return await commitSlowCall(database.source, call, CANCEL_TIMEOUT, Math.max(FINISH_TIMEOUT, database.claimTimeout))
+      }
       await (await layer?.open(database.claimTimeout))?.call(call)
     } catch (error) {
       console.warn('payonce: cancel failed for an idempotency key:', String(error))

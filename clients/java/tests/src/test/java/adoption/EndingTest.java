@@ -19,6 +19,7 @@ import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 
@@ -26,16 +27,23 @@ import org.springframework.jdbc.datasource.DelegatingDataSource;
 class EndingTest {
     private static final Database DATABASE = Database.createWithGuard();
 
-    /** The claim commits, but its caller sees only an error. */
-    @Test
-    void cancelsAClaimWhoseReplyWasLost() {
+    /** The claim commits, but its caller sees only an error. With two dead connections, both cancellations get one at first. */
+    @ParameterizedTest
+    @ValueSource(ints = {0, 2})
+    void cancelsAClaimWhoseReplyWasLost(int deadConnections) {
+        AtomicInteger opened = new AtomicInteger();
         AtomicBoolean hasFailed = new AtomicBoolean();
         AtomicInteger cancels = new AtomicInteger();
         Jobs jobs = LeaseTest.newJobs(new DelegatingDataSource(DATABASE.source()) {
             @Override
             public Connection getConnection() throws SQLException {
                 ProxyFactory connection = new ProxyFactory(super.getConnection());
+                boolean isDead = hasFailed.get() && opened.incrementAndGet() <= deadConnections;
                 connection.addAdvice((MethodInterceptor) call -> {
+                    if (isDead && call.getMethod().getName().equals("prepareStatement")) {
+                        call.getArguments()[0] = "SELECT pg_sleep(90); " + call.getArguments()[0];
+                        return call.proceed();
+                    }
                     Object result = call.proceed();
                     if (Arrays.toString(call.getArguments()).contains("cancel_request")) {
                         cancels.incrementAndGet();
@@ -49,6 +57,7 @@ class EndingTest {
                 return (Connection) connection.getProxy();
             }
         });
+        jobs.claimTimeout = Duration.ofSeconds(10);
         assertThatThrownBy(() -> jobs.run("s", "lost", 1, Void.class, claim -> null))
             .isInstanceOf(UnavailableException.class);
         Awaitility.await().atMost(Duration.ofMinutes(1))
