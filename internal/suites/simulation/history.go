@@ -183,6 +183,7 @@ func (w *world) settle() {
 	}
 	w.wait(16 * day)
 	for range 10 {
+		w.recordLostTransfers(nil) // Staff try again if payonce told them to wait for a refund's result.
 		if w.wait(8*day) == 0 {
 			break
 		}
