@@ -70,7 +70,7 @@ func TestRegressionSeedsOfAdvice(t *testing.T) {
 	l := newLab(t)
 	for _, seed := range []uint64{
 		68245421, 68268994, 68287342, 70000792, 70000882, 70001204, 70008334, 70007322, 70010678, 70014851, 70020100,
-		70016787, 92001705, 93001310,
+		70016787, 92001705, 93001310, 97004367,
 	} {
 		h := newHistory(seed)
 		if h.theme == outageTheme { // These seeds found their bugs without a theme.

@@ -3,7 +3,7 @@
 -- a repayment, so recovery cannot restore it, and the usual advice could get the buyer repaid twice.
 --
 -- after_loss can be true even for a case that was opened after the loss, because recovery may have recreated a lost
--- case.
+-- case. For a payment from before the loss there is no time limit, because its refund can fail at any later time.
 CREATE OR REPLACE FUNCTION payments.describe_open_case(p_merchant text, p_case_id bigint)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -29,7 +29,8 @@ BEGIN
     SELECT * INTO v_case FROM payments.cases AS c WHERE c.merchant = p_merchant AND c.case_id = p_case_id;
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_case.charge_id AND m.kind = 'charge';
     PERFORM 1 FROM payments.list_recoveries() AS r
-      WHERE r.verdict IS DISTINCT FROM 'harmless' AND v_case.opened_at < r.detected_at + c_recovery
+      WHERE r.verdict IS DISTINCT FROM 'harmless'
+        AND (v_charge.created_at < r.detected_at OR v_case.opened_at < r.detected_at + c_recovery)
         AND coalesce(v_charge.created_at < r.ended_at, true);
     RETURN v_state || jsonb_build_object('after_loss', FOUND OR v_window.awaited IS NOT NULL);
 END;
