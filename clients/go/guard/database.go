@@ -112,15 +112,21 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 		defer conn.Release()
 		sent++
 		err = sendPipeline(ctx, conn.Conn(), []statement{query})
-		// If this connection was lost, the pool's idle connections probably were too. The pool does not ping them
-		// before use, so close them all. The exception is a guard that Legacy created (g.transactions is nil). There,
-		// g.claims is the application's pool, which the guard must not reset.
-		if g.transactions != nil && conn.Conn().IsClosed() && ctx.Err() == nil {
-			g.claims.Reset()
+		if conn.Conn().IsClosed() && ctx.Err() == nil {
+			g.resetPool()
 		}
 		return err
 	})
 	return sent, err
+}
+
+// resetPool closes the guard's connections after one was lost. The idle ones probably were lost too, and the pool does
+// not ping them before use. The exception is a guard that Legacy created (g.transactions is nil). There, g.claims is
+// the application's pool, which the guard must not reset.
+func (g *Guard) resetPool() {
+	if g.transactions != nil {
+		g.claims.Reset()
+	}
 }
 
 // call works like Guard.call, but uses the pool on which this attempt claimed its key.
@@ -149,7 +155,12 @@ func (a *attempt) describeKey(name string, ok *bool, more ...any) statement {
 func (a *attempt) tryCall(ctx context.Context, timeout time.Duration, name string, more ...any) {
 	// Split a long wait into several tries. Otherwise dead connections could fill the pool for all that time.
 	if err := retry(ctx, timeout, func(ctx context.Context) error {
-		return a.call(ctx, max(finishTimeout, a.route.guard.limitClaim()), a.describeKey(name, new(bool), more...))
+		g := a.route.guard
+		err := a.call(ctx, max(finishTimeout, g.limitClaim()), a.describeKey(name, new(bool), more...))
+		if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errPoolFull) && ctx.Err() == nil {
+			g.resetPool()
+		}
+		return err
 	}); err != nil {
 		slog.WarnContext(ctx, "payonce: could not update an idempotency key", "statement", name, "error", err)
 	}

@@ -182,7 +182,14 @@ const commitCall = (source, call, timeout, onSend) => withConnection(source, tim
  * @type {(source: Source, call: Step, timeout: number, testTimeout: number) => Promise<void>}
  */
 const commitSlowCall = (source, call, timeout, testTimeout) => withConnection(source, timeout, async (connection, deadline) => {
-  await connection.run([FIND_BACKEND], Math.min(deadline, performance.now() + testTimeout))
+  await connection.run([FIND_BACKEND], Math.min(deadline, performance.now() + testTimeout)).catch(async (error) => {
+    // The idle connections are probably dead too, so test them all at once. Just closing one would make pg wait for the server.
+    while (source.hasIdle?.()) {
+      const idle = new Connection(source, await source.acquire())
+      idle.run([FIND_BACKEND]).catch(() => {}).then(() => idle.release())
+    }
+    throw error
+  })
   await connection.run([call], deadline)
   connection.release()
 })

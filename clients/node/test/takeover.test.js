@@ -30,9 +30,9 @@ test('a claim whose reply is lost is cancelled, so that the retry runs as a firs
   }
 })
 
-test('a cancellation replaces a dead connection', async (t) => {
+test('a cancellation replaces a pool of dead connections', async (t) => {
   captureLog(t)
-  const [own, key, used] = [new Guard({ connectionString, claimTimeout: 10 }), createKey(), new Set()]
+  const [own, key, used] = [new Guard({ connectionString, claimTimeout: 10, max: 16 }), createKey(), new Set()]
   t.after(() => own.close())
   const [{ run }, now] = [Connection.prototype, performance.now.bind(performance)]
   let skipped = 0
@@ -47,8 +47,8 @@ test('a cancellation replaces a dead connection', async (t) => {
     throw new Error('the reply was lost')
   })
   const attempt = (name) => own.run('jobs', name, null, ({ recovered }) => recovered)
-  await Promise.all([createKey(), createKey()].map(attempt))
-  assert.equal(used.size, 2, 'each of the two cancellations must get a dead connection')
+  await Promise.all(Array.from({ length: 16 }, () => attempt(createKey())))
+  assert.equal(used.size, 16, 'the pool must have more connections than the cancellations can test in a minute')
   await assert.rejects(attempt(key), UnavailableError)
   assert.equal(await countKeys(key), 1)
   await waitUntil(async () => await countKeys(key) === 0)

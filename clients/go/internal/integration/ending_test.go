@@ -3,6 +3,7 @@ package integration
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"io"
 	"net"
 	"sync/atomic"
@@ -69,28 +70,49 @@ func (c silentConn) Write(message []byte) (int, error) {
 	return c.Conn.Write(message)
 }
 
-// Both cancellations of a lost claim get a dead connection at first.
-func TestCancellationReplacesADeadConnection(t *testing.T) {
+// All connections go silent during a claim. There are more of them than the cancellations could try one by one.
+func TestCancellationReplacesAPoolOfDeadConnections(t *testing.T) {
 	t.Parallel()
+	const size = 16
 	f, config := newFixture(t), must(pgxpool.ParseConfig(addSettings("sslmode", "disable")))
-	retry, dial := f.serve(func(context.Context) error { return nil }), config.ConnConfig.DialFunc
-	var cancels atomic.Int32
+	dial, allBusy, cancels := config.ConnConfig.DialFunc, make(chan struct{}), make(chan struct{}, 100)
+	var isCut atomic.Bool
+	var claims atomic.Int32
+	config.MaxConns = size
 	config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
-		return silentConn{lossyConn{conn, []byte("POST /"), []byte(f.key), make(chan struct{}, 100)}, func(message []byte) bool {
-			return bytes.Contains(message, []byte("cancel_request")) && cancels.Add(1) <= 2
+		isOld := !isCut.Load()
+		return silentConn{conn, func(message []byte) bool {
+			if bytes.Contains(message, []byte("POST /")) {
+				count := claims.Add(1)
+				if isCut.Store(count > size); count == size {
+					close(allBusy)
+				}
+				<-allBusy
+			} else if !isOld && bytes.Contains(message, []byte(f.key)) {
+				cancels <- struct{}{}
+			}
+			return isOld && isCut.Load()
 		}}, err
 	}
 	f.useGuard(must(guard.NewWithConfig(t.Context(), config, "guard")))
-	f.guard.SetClaimTimeout(time.Second)
-	for range 30 { // On a busy machine, a claim can time out before it is sent.
-		f.expect(f.serve(f.refuse), 0, unavailable)
-		if f.read("SELECT count(*) FROM guard.idempotency_keys WHERE key = $1", f.key) == 1 {
-			break
+	handler, results := f.serve(func(context.Context) error { return nil }), make(chan string, size)
+	for range size {
+		go func() { results <- f.send(handler, rand.Text()) }()
+	}
+	for range size {
+		if got := <-results; got != "201" {
+			t.Errorf("a request that fills the pool got %q", got)
 		}
 	}
-	if got := f.sendWhile(retry, f.key, inProgress); got != "201" || cancels.Load() <= 2 {
-		t.Errorf("the retry got %q after %d cancellations", got, cancels.Load())
+	f.guard.SetClaimTimeout(5 * time.Second)
+	f.expect(f.serve(f.refuse), 0, unavailable)
+	for range 2 {
+		select {
+		case <-cancels:
+		case <-time.After(time.Minute):
+			t.Fatal("a cancellation did not reach a live connection")
+		}
 	}
 }
 
