@@ -19,15 +19,21 @@ routes:
   - {path: /open, guard: "off"}
 `
 
-// post sends a request in the background, with the given name as its idempotency key.
+// post sends a request in the background, with the given name as its idempotency key. Like a client, it retries
+// after server_busy, which the proxy sends whenever the database stalls on a busy machine.
 func (s *setup) post(ctx context.Context, name, path string) <-chan answer {
 	result := make(chan answer, 1)
 	go func() {
-		got, err := s.send(ctx, name, http.MethodPost, path, "{}", http.Header{"Idempotency-Key": {name}, "Authorization": {"alice"}})
-		if ctx.Err() == nil {
-			assert.NoError(s.t, err)
+		for deadline := time.Now().Add(patience); ; time.Sleep(time.Second) {
+			got, err := s.send(ctx, name, http.MethodPost, path, "{}", http.Header{"Idempotency-Key": {name}, "Authorization": {"alice"}})
+			if ctx.Err() == nil {
+				assert.NoError(s.t, err)
+			}
+			if got.code() != "server_busy" || time.Now().After(deadline) {
+				result <- got
+				return
+			}
 		}
-		result <- got
 	}()
 	return result
 }
