@@ -84,10 +84,11 @@ class ReconcilerTest {
         List.of("unsent", "sent").forEach(key -> crash(key, NOTED));
         jobs.run("s", "sent", 1, String.class, NOTED.recovers(true), claim -> "yes");
         Logs.take();
-        for (int contradicted : List.of(1, 0)) {
+        for (int pass = 0; pass < 2; pass++) {
             DATABASE.passTime("23 hours");
             assertThat(reconciler.reconcile(Map.of(), Doubt::key, (tx, doubt, found) -> Verdict.unpaid("no")))
-                .isEqualTo(new Counts(0, 2, 0, 0, 0, contradicted));
+                .isEqualTo(new Counts(0, 2, 0, 0, 0));
+            assertThat(reconciler.countContradicted()).isOne();
         }
         assertThat(Logs.take().lines().sorted()).satisfiesExactly(
             line -> assertThat(line).contains("another identifier", "key=\"sent\""),
