@@ -195,8 +195,15 @@ func (r Reconciler) settle(
 			return result, "", err
 		}
 	}
+	// A rollback is safe here, because the key comes due again. After a handler's, a retry could charge again.
+	if a.tx.hasRefused.Load() {
+		return "", "", errNotAwaited
+	}
 	return verdict.name, remark, a.tx.commit(ctx)
 }
+
+var errNotAwaited = errors.New("a goroutine used the transaction after settle had returned, " +
+	"so all its writes roll back; wait for every goroutine that uses it")
 
 var errOtherSchema = errors.New("the key was claimed under another database schema")
 

@@ -2,7 +2,6 @@ package guard
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"regexp"
 	"slices"
@@ -39,9 +38,6 @@ var (
 	takesNoSnapshot   = regexp.MustCompile(`(?is)^(\s|--[^\n]*\n|/\*.*?\*/)*(LOCK|SET|SHOW)\b`)
 	mayEndTransaction = regexp.MustCompile(`(?i)\b(COMMIT|END|ROLLBACK|ABORT|PREPARE)\b`)
 )
-
-var errNotAwaited = errors.New("a goroutine used the transaction after its function had returned, " +
-	"so all writes roll back; wait for every goroutine that uses it")
 
 // transaction is the database transaction that the guard gives to a handler, with its connection and its state.
 type transaction struct {
@@ -203,9 +199,6 @@ func (t *transaction) commit(ctx context.Context, last ...statement) error {
 func (t *transaction) sendUnsealed(ctx context.Context, staysOpen bool, batch ...statement) error {
 	if t.rolledBack || t.isUndone {
 		return pgx.ErrTxCommitRollback
-	}
-	if t.hasRefused.Load() {
-		return errNotAwaited
 	}
 	if err := t.prepareFor(ctx, ""); err != nil {
 		return err

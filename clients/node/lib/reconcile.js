@@ -19,6 +19,7 @@ const { explainFailure } = require('./version')
 
 const LIFETIME = 600000 // of a settling transaction, for Prisma, which needs a limit
 const OWN_FUNCTION = /_doubt(?:_with_remark)?\b/
+const NOT_AWAITED = 'a query came after settle had returned, so all its writes roll back; await every query'
 const NO_KEY = /** @type {Row} */ ({ outcome: 'no_note', downstream_key: '', first_attempt_at: 0 })
 
 /** @type {(base: Base, client: unknown) => Layer} */
@@ -89,7 +90,8 @@ async function settleKey ({ database, layer, ambient }, holder, settle) {
     await transaction.awaitHandler()
     const { outcome, remark } = await query('settle_doubt', [...holder, ...values])
     if (outcome === 'other_schema') throw new Error('settle must not change the search path')
-    transaction.checkCommittable()
+    // A rollback is safe here, because the key comes due again. After a handler's, a retry could charge again.
+    if (transaction.hasRefused) throw new Error(NOT_AWAITED)
     keep = outcome === 'settled' || outcome === 'no_note'
     return { result: keep ? kind : outcome === 'stale' ? outcome : 'unknown', remark }
   } finally {

@@ -54,7 +54,6 @@ const { FINISH_TIMEOUT, withDeadline } = require('./connection')
 const ISOLATION = /^isolation\s+level\s+(?:serializable|\w+\s+\w+)(?:[\s,]+read\s+write)?$/i
 const FIND_BLOCKED = 'SELECT FROM pg_catalog.pg_locks WHERE NOT granted AND pg_catalog.pg_backend_pid() = ANY (pg_catalog.pg_blocking_pids(pid))'
 const SEARCH_PATH = /^\s*(?:set\s+(?:local\s+|session\s+)?(?:search_path|schema)\b|select\s+set_config\s*\(\s*'search_path')/i
-const NOT_AWAITED = 'a query came after its transaction had ended, so all writes roll back; await every query'
 const OVERLAP = 'transactions of a handler overlapped on its one connection, where their locks do not exclude each other; run them one after another'
 
 /** @type {AsyncLocalStorage<Context | undefined>} */
@@ -128,6 +127,8 @@ class Transaction {
   /** @type {(message: string) => void} */
   warn = () => {}
   ended = false
+  /** Whether a statement came after the end, so that a commit would keep only part of the work. */
+  hasRefused = false
   /** A rollback has undone every statement so far. */
   #undone = false
   #responded = false
@@ -185,15 +186,10 @@ class Transaction {
     if (!await this.#final) throw this.#refuse()
   }
 
-  /** Returns the error for a call that came too late. A commit would now keep only part of the work. */
+  /** Returns the error for a call that came too late. */
   #refuse () {
-    this.#spoiled ??= new Error(NOT_AWAITED)
+    this.hasRefused = true
     return new TransactionEndedError()
-  }
-
-  /** Throws if the writes must not commit. */
-  checkCommittable () {
-    if (this.#spoiled) throw this.#spoiled
   }
 
   /**
@@ -361,8 +357,7 @@ class Transaction {
         () => new Error('the handler responded, but left a statement or a transaction unfinished'))
     }
     this.ended = true
-    await nextTurn() // code that was not awaited may be about to send its next statement
-    this.checkCommittable()
+    if (this.#spoiled) throw this.#spoiled
   }
 }
 

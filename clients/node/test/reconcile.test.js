@@ -85,7 +85,7 @@ function testLayer (layer) {
     }
   })
 
-  test('work that was not awaited rolls back as a whole, in settle and in a handler', async (t) => {
+  test('work that was not awaited rolls settle back, and does not make a handler run again', async (t) => {
     const [count, db] = [captureLog(t), await connect(t, layer, 1)]
     const [key, other, errors] = [await createDueKey({ transaction: db }), createKey(), []]
     const forget = (client, order) => [order].forEach(async (charge) => {
@@ -103,11 +103,11 @@ function testLayer (layer) {
     }
     const send = await serve(t, guard.express({ scope: 'shop', transaction: db }), async ({ claim }, res) => {
       await insert(db, other)
-      forget(claim.tx, other)
+      forget(claim.tx, createKey())
       res.sendStatus(201)
     })
-    assert.deepEqual([await send(other), await countRows(other)], ['500 internal_error', 0])
-    assert.deepEqual([errors.length, count(/await every query/)], [3, 3])
+    assert.deepEqual([await send(other), await send(other), await countRows(other)], ['201', '201 replay', 1])
+    assert.deepEqual([errors.length, count(/await every query/)], [3, 2])
   })
 }
 

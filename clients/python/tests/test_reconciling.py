@@ -115,24 +115,25 @@ class RouteTest(DoubtCase):
             self.assertEqual([line.startswith("WARNING") and self.key in line for line in discarded], [True, True])
             self.assertNotIn("acme", str(discarded))
 
-    async def test_task_that_was_not_awaited_commits_nothing(self) -> None:
+    async def test_task_that_was_not_awaited_fails_alone(self) -> None:
         async def write(tx: Any) -> None:
             await tx.execute("INSERT INTO writes (key) SELECT %s FROM pg_sleep(0.2)", [self.key])
             await tx.execute("INSERT INTO writes (key) VALUES (%s)", [self.key])
 
-        async def work(claim: payonce.Claim) -> None:
+        async def work(claim: payonce.Claim) -> str:
             tasks.append(asyncio.create_task(write(claim.tx)))
             await asyncio.sleep(0)
+            return "charged"
 
         async with AsyncConnectionPool(URL, min_size=1, open=False) as pool:
             for transaction in (True, pool.connection):
                 self.start(with_driver("psycopg"))
                 tasks: list[asyncio.Task[None]] = []
-                with self.assertLogs("payonce", "ERROR") as logs, self.assertRaises(payonce.RunError):
-                    await self.guard.run("jobs", self.key, None, work, transaction=transaction)
-                self.assertIn("await every statement", logs.output[0])
+                for _ in range(2):
+                    job = await self.guard.run("jobs", self.key, None, work, transaction=transaction)
+                    self.assertEqual((job.value, len(tasks)), ("charged", 1))
                 self.assertIn("claim.tx has ended", str(await asyncio.gather(*tasks, return_exceptions=True)))
-                self.assertEqual(count_writes(self.key), 0)
+                self.assertEqual(count_writes(self.key), 1)
 
     async def test_snapshot_that_could_not_commit_runs_nothing(self) -> None:
         with self.connect(isolation_level="REPEATABLE READ")() as session:

@@ -18,7 +18,6 @@ from .statements import Call, Row, to_placeholders
 
 DRIVERS = ("psycopg", "psycopg2", "asyncpg")
 _IDLE = 0  # libpq's transaction status
-_ACTIVE = 1
 
 
 class Link(ABC):
@@ -123,10 +122,6 @@ class Link(ABC):
         """
         await self.fetch(call)
         await self.execute(script)
-
-    def is_busy(self) -> bool:
-        """Reports whether another task's statement is running, and the driver would make a new one wait for it."""
-        return False
 
     async def confirm(self, work: Work[Row], deadline: Deadline) -> Row:
         """Runs work that commits on this connection, and raises UnconfirmedError if the wait for the standby was cancelled."""
@@ -265,9 +260,6 @@ class Psycopg(Link):
 
     def is_idle(self) -> bool:
         return bool(self.raw.pgconn.transaction_status == _IDLE)
-
-    def is_busy(self) -> bool:
-        return bool(self.raw.pgconn.transaction_status == _ACTIVE)
 
     def _listen(self, note: Callable[[str], object]) -> Callable[[], object]:
         self.raw.add_notice_handler(handler := lambda notice: note(notice.source_function))

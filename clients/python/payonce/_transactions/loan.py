@@ -54,7 +54,6 @@ class Loan:
     def _get_connection(self) -> Any:
         connection = self._payonce_connection
         if connection is None:
-            vars(self)["_payonce_refused"] = True
             raise RuntimeError("claim.tx has ended with its request; a background task needs its own connection")
         # Reject statements after the transaction has ended, because each would commit by itself, and a retry would repeat it.
         if not (connection.pgconn.transaction_status if hasattr(connection, "pgconn") else connection.is_in_transaction()):
@@ -103,12 +102,6 @@ def _define_asyncpg_loan() -> type[Loan]:
 
 def lend(connection: Any, opening: Opening | None) -> Loan:
     return (Loan if hasattr(connection, "pgconn") else _define_asyncpg_loan())(connection, opening)
-
-
-def require_complete(tx: object) -> None:
-    """Raises if a statement has been refused since recall, because a commit would then keep only part of the work."""
-    if isinstance(tx, Loan) and vars(tx).get("_payonce_refused"):
-        raise RuntimeError("claim.tx was still in use after the handler had returned; await every statement")
 
 
 def recall(tx: object) -> None:

@@ -16,7 +16,7 @@ from .._postgres.drivers import Asyncpg, Link, open_link
 from .._postgres.pool import SuppliedPool
 from .._postgres.spares import commit_on_twin
 from .._postgres.statements import SEAL, UNSEAL, Call, Row, fetch
-from .loan import Opening, lend, recall, require_complete
+from .loan import Opening, lend, recall
 from .schema import read_surroundings
 
 
@@ -203,7 +203,6 @@ class ManagedTransaction(Transaction):
             await fetch(provided.tx, UNSEAL, ())
             if close and (await (link.fetch(close) if link else fetch(provided.tx, *close)))[0] != "completed":
                 raise RollbackError
-            require_complete(self._claim._tx)
         except BaseException as error:
             await self._leave(error)
             if isinstance(error, RollbackError):

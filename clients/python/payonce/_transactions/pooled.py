@@ -10,7 +10,7 @@ from .._postgres.database import Database
 from .._postgres.deadline import Deadline
 from .._postgres.drivers import Asyncpg, Link
 from .._postgres.statements import SEAL, UNSEAL, Call, Row
-from .loan import Opening, lend, recall, require_complete
+from .loan import Opening, lend, recall
 
 # The same reset that asyncpg's own pool runs.
 _ASYNCPG_RESET = "; SELECT pg_catalog.pg_advisory_unlock_all(); CLOSE ALL; UNLISTEN *; RESET ALL"
@@ -76,9 +76,6 @@ class PooledTransaction(Transaction):
             if link.is_idle():
                 await self._end(link, "ROLLBACK")
                 return Ending.FAILED
-            if link.is_busy():  # a task that the handler did not await may have more statements to send
-                await self._end(link, "SELECT 1")
-            require_complete(self._claim._tx)
             with link.watch_standby() as warnings:
                 await self._end(link, UNSEAL + "; COMMIT", close)
             return Ending.REPORTED if warnings else Ending.CONFIRMED
