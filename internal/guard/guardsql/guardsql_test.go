@@ -237,11 +237,11 @@ DROP SCHEMA guard CASCADE;`)}
 		require.Contains(t, body, from)
 		functions[name] = &fstest.MapFile{Data: []byte(strings.Replace(body, from, to, 1))}
 	}
-	delete(functions, "guard/is_held.sql")
+	delete(functions, "guard/keys/is_held.sql")
 	edit("retired.txt", "\n", "\nguard.is_held\n")
 	edit("guard/operator/stats.sql", "total                 bigint", "version               int,\n    total                 bigint")
 	edit("guard/operator/stats.sql", "    total := held", "    version := guard.version();\n    total := held")
-	edit("guard/extend.sql", "RETURN FOUND;", "RETURN FOUND; -- by this release")
+	edit("guard/keys/extend.sql", "RETURN FOUND;", "RETURN FOUND; -- by this release")
 	var out bytes.Buffer
 	require.NoError(t, write(&out, tables, functions, version, Options{}))
 	return out.String()
