@@ -14,10 +14,11 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._claims.attempt import Options, enclosing
+from .._claims.attempt import enclosing
 from .._claims.claim import Claim
 from .._claims.decorators import Handler, check_handler, name_handler, read_signature
 from .._claims.nesting import Running
+from .._claims.options import Options
 from .._claims.transaction import Transaction
 from .._core import switch
 from .._core.errors import log

@@ -14,7 +14,8 @@ from starlette.requests import Request
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from .._claims.attempt import Attempt, Options
+from .._claims.attempt import Attempt
+from .._claims.options import Options
 from .._claims.transaction import Transaction
 from .._core import http, switch
 from .._core.errors import log

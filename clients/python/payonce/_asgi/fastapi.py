@@ -7,8 +7,8 @@ from typing import Any
 
 from fastapi import BackgroundTasks, Depends, Header, Request
 
-from .._claims.attempt import Options
 from .._claims.openapi import HEADER, PROBLEM_NAME, build_problem_schema, describe_key, describe_operation
+from .._claims.options import Options
 from .._core.http import SAFE_METHODS
 from .._core.threads import watch_task
 from .routes import list_own_routes

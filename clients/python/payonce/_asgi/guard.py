@@ -12,8 +12,8 @@ from starlette.applications import Starlette
 from starlette.middleware import Middleware
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from .._claims.attempt import Options
 from .._claims.decorators import Handler
+from .._claims.options import Options
 from .._core import http, switch
 from .._core.errors import log
 from .._core.http import SAFE_METHODS, Result

@@ -8,7 +8,7 @@ from typing import Any
 from starlette.requests import Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from .._claims.attempt import Options
+from .._claims.options import Options
 from .._core.errors import log
 from .._core.http import SAFE_METHODS
 from .._core.private import require_members

@@ -7,8 +7,9 @@ from typing import Any
 from starlette.requests import Request
 from starlette.responses import Response
 
-from .._claims.attempt import Attempt, Options
+from .._claims.attempt import Attempt
 from .._claims.claim import Claim
+from .._claims.options import Options
 from .._claims.transaction import Transaction
 from .._core import http
 from .._core.threads import T, drive

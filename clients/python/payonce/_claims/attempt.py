@@ -1,13 +1,10 @@
 """One attempt at a request, from its claim to its stored response. The guard's SQL decides what happens to the key."""
 
-import inspect
 import json
 import uuid
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from contextvars import ContextVar
-from dataclasses import dataclass, field
-from functools import cached_property
-from typing import Any, get_args
+from typing import get_args
 
 from .._core import switch
 from .._core.contract import CONTRACT
@@ -16,57 +13,15 @@ from .._core.http import Request, Response, Result, build_problem, build_respons
 from .._core.notes import read_time
 from .._core.scope import join_scope, warn_about_tenants
 from .._core.threads import T, Work, drive, is_in_loop, run_in_thread
-from .._core.wait import Waiters
-from .._postgres.database import Database
 from .._postgres.statements import Row
 from .claim import Claim
 from .key import Key
+from .options import Options
 from .transaction import Ending, Transaction
 
 _ERROR = Response(500, {}, b"")
 enclosing: ContextVar["Attempt | None"] = ContextVar("payonce_enclosing", default=None)
 """The attempt whose transaction the running handler or job is using, if any."""
-
-
-@dataclass(frozen=True)
-class Options:
-    database: Database
-    recovers: bool
-    lease: float
-    ttl: float
-    limit: int
-    store: Sequence[str]
-    key: Any = None
-    optional: bool = False
-    classify: Callable[[Response], Result | None] | None = None
-    store_408: bool = False
-    durable_claim: bool = False
-    fingerprint: Any = "raw"
-    note: Any = None
-    html_refusals: bool = True
-    wait: float = 0
-    waiters: Waiters = field(default_factory=Waiters)
-    reported: set[str] = field(default_factory=set)
-    """The names of the handlers for which the warning about an unused transaction has been logged."""
-
-    def __post_init__(self) -> None:
-        if not (0 < self.lease <= 86400 and self.lease <= self.ttl <= 3650 * 86400):
-            raise ValueError("lease must be above 0 and at most a day; ttl at least the lease and at most 3650 days")
-        if not 0 <= self.wait <= 86400:
-            raise ValueError("wait must be between 0 and a day")
-        if not (self.key is None or callable(self.key) or hasattr(self.key, "dependency")):
-            raise TypeError("key must be a function of the request")
-        if not (self.fingerprint in ("raw", "json") or callable(self.fingerprint) or hasattr(self.fingerprint, "dependency")):
-            raise TypeError('fingerprint must be "raw", "json" or a function of the request')
-        if not (self.note is None or callable(self.note) or hasattr(self.note, "dependency")):
-            raise TypeError("note must be a function of the request")
-        if not (self.classify is None or callable(self.classify)) or inspect.iscoroutinefunction(self.classify):
-            raise TypeError("classify must be a synchronous function of the response")
-        object.__setattr__(self, "store", (self.store,) if isinstance(self.store, str) else tuple(self.store))
-
-    @cached_property
-    def stored_names(self) -> dict[str, str]:
-        return {name.lower(): name for name in (*self.store, *CONTRACT["stored_headers"])}
 
 
 def _is_success(response: Response, result: str) -> bool:

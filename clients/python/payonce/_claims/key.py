@@ -5,7 +5,6 @@ import threading
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from functools import partial
-from typing import TYPE_CHECKING
 
 from .._core.errors import BusyError, get_sqlstate, is_key_locked, is_transient, log
 from .._core.http import Request
@@ -17,9 +16,7 @@ from .._postgres.pool import Pool
 from .._postgres.spares import Spare
 from .._postgres.statements import Call, Row
 from .lease import Lease
-
-if TYPE_CHECKING:
-    from .attempt import Options
+from .options import Options
 
 Commit = Callable[[Call, Deadline], Awaitable[Row]]
 """Runs and commits one call on one of the application's connections."""
@@ -43,7 +40,7 @@ class Key:
     - lock_apart takes a lock on one of the guard's connections. It is used if the handler's transaction would not see a new row.
     """
 
-    def __init__(self, options: "Options", scope: str, name: str, request: Request, is_transactional: bool) -> None:
+    def __init__(self, options: Options, scope: str, name: str, request: Request, is_transactional: bool) -> None:
         self.given_database: Database = options.database
         self.database = options.database
         """The guard's own pool, for calls that do not use the application's connection.

@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
-from .attempt import Options
 from .claim import Claim
+from .options import Options
 
 
 def _may_repeat(options: Options, is_transactional: bool) -> bool:

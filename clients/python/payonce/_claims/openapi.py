@@ -4,7 +4,7 @@ from copy import deepcopy
 from typing import Any
 
 from .._core.contract import CONTRACT
-from .attempt import Options
+from .options import Options
 
 HEADER = "Idempotency-Key"
 PROBLEM_NAME = "IdempotencyProblem"

@@ -6,8 +6,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from .._claims.attempt import Attempt, Options, enclosing
+from .._claims.attempt import Attempt, enclosing
 from .._claims.claim import LeaseLostError
+from .._claims.options import Options
 from .._claims.transaction import Transaction
 from .._core import switch
 from .._core.contract import CONTRACT

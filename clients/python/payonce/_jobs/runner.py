@@ -6,8 +6,8 @@ from collections.abc import Awaitable, Callable, Mapping
 from datetime import timedelta
 from typing import Any
 
-from .._claims.attempt import Options
 from .._claims.claim import Claim
+from .._claims.options import Options
 from .._claims.transaction import Transaction
 from .._core import switch
 from .._core.threads import drive

@@ -9,48 +9,15 @@ from .._claims.claim import Claim
 from .._claims.key import Key
 from .._claims.transaction import Ending, RollbackError, Transaction
 from .._core.errors import report_full_pool
-from .._core.private import require_members
 from .._core.threads import enter, is_in_loop
 from .._postgres.deadline import Deadline
-from .._postgres.drivers import Asyncpg, Link, open_link
+from .._postgres.drivers import Link
 from .._postgres.pool import SuppliedPool
 from .._postgres.spares import commit_on_twin
 from .._postgres.statements import SEAL, UNSEAL, Call, Row, fetch
-from .loan import Opening, lend, recall
+from .loan import Opening, recall
+from .provided import Provided
 from .schema import read_surroundings
-
-
-class Provided:
-    """Wraps the driver connection that the application's context manager yields. A subclass handles SQLAlchemy's objects."""
-
-    def __init__(self, tx: Any) -> None:
-        self.tx, self.link, self.suffix = tx, open_link(tx), ""
-        self.is_in_test = False
-        self.is_from_asyncpg_pool = any(kind.__module__ == "asyncpg.pool" for kind in type(tx).__mro__)
-        if self.is_from_asyncpg_pool:
-            require_members("asyncpg renewal")
-        self.is_own_transaction = self.is_from_asyncpg_pool
-        """True if the guard may commit an open transaction directly. False if that transaction might be a test's, which must not commit."""
-        if isinstance(self.link, Asyncpg):
-            self.link.prepares = self.link.is_borrowed = True  # prepare statements in the same way as the application does
-
-    def choose_database(self, key: Key) -> None: ...
-
-    async def fetch(self, call: Call) -> Row:
-        return await fetch(self.tx, *call)
-
-    async def commit(self, link: Link, call: Call, deadline: Deadline) -> Row:
-        try:
-            return await link.commit(call, deadline)
-        finally:
-            link.close_if_broken()
-
-    def lend(self, opening: Opening | None) -> Any:
-        # Wrap only a psycopg connection. A connection from asyncpg's pool needs no wrapper, because it stops working
-        # when it is released.
-        return lend(self.tx, opening) if hasattr(self.tx, "pgconn") else self.tx
-
-    def recall(self) -> None: ...
 
 
 class ManagedTransaction(Transaction):
@@ -96,7 +63,7 @@ class ManagedTransaction(Transaction):
             try:
                 tx = await self._exit.enter_async_context(enter(self._function() if manager is None else manager))
                 if hasattr(tx, "scalar"):
-                    from .provided import connect_provided
+                    from .provided_layer import connect_provided
 
                     self._provided = await connect_provided(tx)
                 else:

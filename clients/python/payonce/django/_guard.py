@@ -14,9 +14,10 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS, connections
 from django.http import HttpRequest
 
-from .._claims.attempt import Attempt, Options
+from .._claims.attempt import Attempt
 from .._claims.decorators import Handler, check_handler, name_handler
 from .._claims.nesting import Running
+from .._claims.options import Options
 from .._core import switch
 from .._core.errors import SetupError, log, require_postgresql
 from .._core.http import SAFE_METHODS, RefusedError, Response, Result, check_key, is_navigation, present_response

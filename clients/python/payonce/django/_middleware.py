@@ -5,7 +5,7 @@ import contextvars
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, cast
+from typing import Any, Protocol, cast
 from weakref import WeakSet
 
 from asgiref.sync import async_to_sync, iscoroutinefunction, markcoroutinefunction, sync_to_async
@@ -27,11 +27,24 @@ from ._atomic import SnapshotWatch
 from ._requests import read_length
 from ._responses import buffer_response, convert_response, restore_answer
 
-if TYPE_CHECKING:
-    from ._guard import Guard
+
+class GuardHooks(Protocol):
+    """What the middleware needs from a Guard."""
+
+    _using: str
+    _has_transactions: bool
+
+    def _find_problem(self, may_connect: bool) -> str | None: ...
+
+    def _check_at_startup(self) -> None: ...
+
+    def _present(self, answer: Response, request: Any) -> Response: ...
+
+    def close(self) -> None: ...
+
 
 body_limits = {"with header": 0, "without header": 0}  # the largest body limit among all routes
-guards: "WeakSet[Guard]" = WeakSet()
+guards: WeakSet[GuardHooks] = WeakSet()
 
 
 @dataclass
@@ -45,7 +58,7 @@ class Exchange:
     started: Attempt | None = None
     attempt: Attempt | None = None
     """The same attempt as `started`, but only while the middleware still has to finish it. Otherwise None."""
-    guard: "Guard | None" = None
+    guard: GuardHooks | None = None
     is_direct: bool = False
     """True if a test has called the view without the middleware."""
     request: Any = None

@@ -8,7 +8,7 @@ from urllib.parse import quote
 from django.core.exceptions import ImproperlyConfigured, RequestDataTooBig
 from django.http import HttpRequest, RawPostDataException, UnreadablePostError
 
-from .._claims.attempt import Options
+from .._claims.options import Options
 from .._core import switch
 from .._core.errors import log
 from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint

@@ -6,8 +6,8 @@ from typing import Any
 from drf_spectacular import openapi
 from drf_spectacular.plumbing import ComponentRegistry, ResolvedComponent
 
-from .._claims.attempt import Options
 from .._claims.openapi import PROBLEM_NAME, build_problem_schema, describe_operation
+from .._claims.options import Options
 from .._core.http import SAFE_METHODS
 from .._core.private import unwrap_api_view
 
