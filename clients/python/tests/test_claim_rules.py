@@ -6,6 +6,7 @@ from unittest.mock import Mock, patch
 
 import payonce
 from payonce._claims.key import Key
+from payonce._claims.row import RowClaim
 from sqlalchemy import text
 from support import LEASE, admin, await_renewal
 from test_leases import EngineCase
@@ -19,7 +20,7 @@ class ClaimRuleTest(EngineCase):
         self.assertRaises(payonce.InDoubtError, self.run_job, Mock())
 
     def test_ending_waits_for_an_extension_that_has_started(self) -> None:
-        async def extend(key: Key, is_home: bool) -> None:
+        async def extend(claim: RowClaim, is_home: bool) -> None:
             started.set()
             awaited.wait(30)
             events.append("extended")
@@ -28,9 +29,10 @@ class ClaimRuleTest(EngineCase):
             events.append("called")
             return await plain(key, *args)
 
-        started, awaited, events, plain = threading.Event(), threading.Event(), [], Key._commit
+        started, awaited, events, plain = threading.Event(), threading.Event(), [], Key.commit_apart
         with (
-            patch.multiple(Key, _renew=extend, _commit=commit),
+            patch.object(RowClaim, "_renew", extend),
+            patch.object(Key, "commit_apart", commit),
             patch("payonce._claims.lease.sleep", side_effect=lambda seconds: awaited.set()),
         ):
             self.guard.run_sync("shop", self.key, None, lambda claim: started.wait(30), lease=LEASE)

@@ -138,7 +138,7 @@ class PsycopgTest(AppTest):
 
         with (
             patch.object(Link, "commit", lose_first_reply),
-            patch.multiple("payonce._claims.key", spawn=cancellations.append, _CANCEL_PAUSES=(0, 0)),
+            patch.multiple("payonce._claims.claiming", spawn=cancellations.append, _CANCEL_PAUSES=(0, 0)),
         ):
             await self.expect("503 database_unavailable")
             await cancellations.pop()
@@ -161,7 +161,8 @@ class PsycopgTest(AppTest):
 
         with (
             patch.object(Link, "commit", disturb),
-            patch.multiple("payonce._claims.key", spawn=cancellations.append, _CANCEL_PAUSES=(0,), FINISH_TIMEOUT=1),
+            patch.multiple("payonce._claims.claiming", spawn=cancellations.append, _CANCEL_PAUSES=(0,)),
+            patch("payonce._claims.key.FINISH_TIMEOUT", 1),
         ):
             await self.expect("503 database_unavailable")
             self.assertEqual(count_keys(self.key), 1)

@@ -11,7 +11,7 @@ import asyncpg
 import payonce
 import psycopg
 from fastapi import Depends, HTTPException
-from payonce._claims.key import Key
+from payonce._claims.row import RowClaim
 from payonce._postgres.database import Database
 from payonce._postgres.deadline import Deadline
 from psycopg_pool import AsyncConnectionPool, ConnectionPool
@@ -152,7 +152,7 @@ class RenewalTest(EngineCase):
         ticks: list[Callable[[], None]] = []
         with (
             patch("payonce._claims.lease.set_alarm", side_effect=lambda _, tick: ticks.append(tick) or bool) as alarm,
-            patch.object(Key, "_renew") as renew,
+            patch.object(RowClaim, "_renew") as renew,
         ):
             self.run_job(hang, transaction=True, lease=60)
         self.assertEqual((renew.call_count, sum(call.args[0] for call in alarm.call_args_list) + 60), (27, 600))
@@ -165,7 +165,7 @@ class RenewalTest(EngineCase):
         for transaction, status in ((False, 201), (True, 201), (True, 402), (True, 500)):
             self.start()
             self.route(transaction=transaction)(handle)
-            with patch("payonce._claims.lease.set_alarm") as alarm, patch.object(Key, "_renew") as renew:
+            with patch("payonce._claims.lease.set_alarm") as alarm, patch.object(RowClaim, "_renew") as renew:
                 await self.expect(str(status))
                 await asyncio.to_thread(alarm.call_args.args[1])  # an alarm that rang just before the ending
             self.assertEqual((alarm.call_count, alarm.return_value.called, renew.called), (1, True, False))
@@ -234,7 +234,7 @@ class PoolFaultTest(EngineCase):
 
         commit, late, outcomes = Database.commit, [], []
         self.route()(lambda: None)
-        with patch.object(Database, "commit", delay_claim), patch("payonce._claims.key.sleep"):
+        with patch.object(Database, "commit", delay_claim), patch("payonce._claims.claiming.sleep"):
             await self.expect("503 database_unavailable")
             await asyncio.to_thread(wait_until, lambda: outcomes and not count_keys(self.key))
         await self.expect("201")

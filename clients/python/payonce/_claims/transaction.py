@@ -7,6 +7,7 @@ from enum import Enum, auto
 from .._postgres.statements import Call, Row
 from .claim import Claim
 from .key import Commit, Key
+from .row import claim_apart
 
 
 class Ending(Enum):
@@ -90,7 +91,7 @@ class Transaction(ABC):
 
         It must then give that connection back, unless start() will run the handler's transaction on it.
         """
-        return await key.claim_apart()
+        return await claim_apart(key)
 
     @abstractmethod
     async def start(self, claim: Claim) -> None:

@@ -7,6 +7,8 @@ from typing import Any
 
 from .._claims.claim import Claim
 from .._claims.key import Key
+from .._claims.lock import lock_inside
+from .._claims.row import claim_apart, claim_here
 from .._claims.transaction import Ending, RollbackError, Transaction
 from .._core.errors import report_full_pool
 from .._core.threads import enter, is_in_loop
@@ -93,14 +95,14 @@ class ManagedTransaction(Transaction):
             suffix, link = self.note_translation(provided.suffix), provided.link
             if link and not provided.is_in_test and (self._can_commit_directly(provided, link) or link.is_blocking != is_in_loop()):
                 self.commit_here = self._commit_alone
-                row = await key.claim_here(self._commit_call, suffix)
+                row = await claim_here(key, self._commit_call, suffix)
             else:
                 await read_surroundings(key, provided.fetch, suffix, may_query=True)
                 if provided.is_in_test and key.may_lock:
-                    row = await key.lock_inside(provided.fetch)
+                    row = await lock_inside(key, provided.fetch)
                 else:
                     await self._leave(RollbackError())  # roll back, because the handler's transaction must begin after the claim
-                    row = await key.claim_apart()
+                    row = await claim_apart(key)
             return row
         finally:
             if row[0] != "claimed":

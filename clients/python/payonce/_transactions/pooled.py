@@ -4,6 +4,7 @@ from contextlib import suppress
 
 from .._claims.claim import Claim
 from .._claims.key import Key
+from .._claims.row import claim_here
 from .._claims.transaction import Ending, Transaction
 from .._core.private import mark_asyncpg_transaction, require_members
 from .._postgres.database import Database
@@ -40,7 +41,7 @@ class PooledTransaction(Transaction):
         link, row = await self._take(key.deadline), ("",)
         key.close_beside = self._pool.commit
         try:
-            row = await key.claim_here(link.commit)
+            row = await claim_here(key, link.commit)
             return row
         finally:
             if row[0] != "claimed":

@@ -9,6 +9,8 @@ import re
 from typing import Any
 
 from .._claims.key import Fetch, Key
+from .._claims.lock import lock_apart
+from .._claims.row import claim_apart
 from .._core.errors import SetupError
 from .._core.private import list_translations
 from .._postgres.statements import Row
@@ -58,8 +60,8 @@ async def claim_beside(key: Key, fetch: Fetch, suffix: str, has_snapshot: bool |
             " end that transaction after authentication, or turn off the view's ATOMIC_REQUESTS"
         )
     if is_isolated and has_snapshot is not False and key.may_lock and key.database.can_lend():
-        return await key.lock_apart()
-    return await key.claim_apart()
+        return await lock_apart(key)
+    return await claim_apart(key)
 
 
 def describe_translation(*sources: Any) -> str:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import nullcontext
+from functools import partial
 from typing import Any
 
 from sqlalchemy import event, exc
@@ -10,6 +11,8 @@ from sqlalchemy.orm import Session
 
 from .._claims.claim import Claim
 from .._claims.key import Key
+from .._claims.lock import lock_inside
+from .._claims.row import claim_apart, claim_here
 from .._claims.transaction import Ending, Transaction
 from .._core import switch
 from .._core.errors import log, require_postgresql
@@ -99,7 +102,7 @@ class SessionTransaction(Transaction, Watcher):
             link = find_link(connection) if is_plain and not is_in_test else None
             if link and (not held or link.is_idle()):
                 with key.deadline.forbid_repeat() if held else nullcontext():
-                    return self._wait(key.claim_here(lambda call, deadline: commit_on(connection, link, call, deadline), suffix))
+                    return self._wait(claim_here(key, partial(commit_on, connection, link), suffix))
             is_snapshot_taken = has_snapshot(connection) if held else True
             fetch = link.fetch if link and is_snapshot_taken else self._build_fetch(connection)
             if held and not is_in_test:
@@ -107,7 +110,8 @@ class SessionTransaction(Transaction, Watcher):
             self._wait(read_surroundings(key, fetch, suffix, is_in_test or bool(is_snapshot_taken)))
         finally:
             give_back()
-        return self._wait(key.lock_inside(self._build_fetch(bind)) if is_in_test and key.may_lock else key.claim_apart())
+        is_inside = is_in_test and key.may_lock
+        return self._wait(lock_inside(key, self._build_fetch(bind)) if is_inside else claim_apart(key))
 
     def _wait(self, work: Work[T]) -> T:
         return wait(self._is_async, work)

@@ -9,6 +9,8 @@ from django.db import connections, transaction
 
 from .._claims.claim import Claim
 from .._claims.key import Key
+from .._claims.lock import lock_inside
+from .._claims.row import claim_apart, claim_here
 from .._claims.transaction import Ending, Transaction
 from .._core.errors import log, require_postgresql
 from .._core.private import list_django_blocks, unwrap_rest_request
@@ -81,11 +83,11 @@ class AtomicTransaction(Transaction):
         if self._is_nested and any(list_django_blocks(connection)):
             await read_surroundings(key, self._fetch, "", may_query=True)
             self._is_key_inside = key.may_lock
-            return await (key.lock_inside(self._fetch) if key.may_lock else key.claim_apart())
+            return await (lock_inside(key, self._fetch) if key.may_lock else claim_apart(key))
         link = self._find_link()
         if link and link.is_idle():
             self.commit_here = self._commit_call
-            return await key.claim_here(self._commit_call)
+            return await claim_here(key, self._commit_call)
         key.close_beside = self._commit_call
         key.may_lock &= not self._is_nested  # a lock would be released before the outer transaction commits
         has_snapshot = next((watch.has_snapshot for watch in connection.execute_wrappers if isinstance(watch, SnapshotWatch)), None)
