@@ -581,186 +581,6 @@ COMMENT ON COLUMN guard.operator_log.request_hash IS 'That request''s hash, from
 COMMENT ON COLUMN guard.operator_log.first_attempt_at IS 'When that request first claimed the key.';
 COMMENT ON COLUMN guard.operator_log.note IS 'The note of a released key. The purge erases it after 90 days.';
 SET LOCAL check_function_bodies = off;
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.abandon(p_scope text, p_key text, p_fence bigint)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_now     timestamptz := clock_timestamp();
-    v_address tid;
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        UPDATE guard.idempotency_keys AS k
-           SET lease_until = least(k.lease_until, v_now), abandoned_fence = k.fence
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address;
-    ELSE
-        UPDATE guard.idempotency_keys AS k
-           SET lease_until = least(k.lease_until, v_now), abandoned_fence = k.fence
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.fence = p_fence
-           AND k.completed_at IS NULL;
-    END IF;
-    RETURN FOUND;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
-'Ends the lease now and leaves the key in doubt. The next identical request claims it with recovered = true.
-Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
-Raises IK001, IK002 and IK007 for invalid arguments.';
-
--- claim_key decides the outcome, and describes the locks and waits.
-CREATE OR REPLACE FUNCTION guard.claim(
-    p_scope        text,
-    p_key          text,
-    p_request_path text,
-    p_request_hash bytea,
-    p_lease        interval DEFAULT '60 seconds',
-    p_ttl          interval DEFAULT '24 hours'
-)
-RETURNS guard.result
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_result guard.result := guard.claim_key(p_scope, p_key, p_request_path, p_request_hash, p_lease, p_ttl, 'unless_noted');
-BEGIN
-    IF v_result.outcome = 'in_doubt' THEN
-        v_result.outcome := 'conflict';
-        v_result.recovered := false;
-        v_result.retry_after_ms := 1000;
-    END IF;
-    RETURN v_result;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
-'Claims an idempotency key before the work is done. The outcome is one of:
-  claimed   Do the work, then call complete, release or abandon with fence, the fencing token. If recovered is true, an
-            earlier attempt did not finish: check what it did, for example at the provider, before repeating the work.
-  replay    The work is done. Send response_status, response_headers and response_body.
-  conflict  Another attempt is running, or the key has a note and awaits its reconciler. Respond with 409; the client
-            may retry after retry_after_ms.
-  mismatch  The key was used with another path or body. Respond with 422.
-p_lease is how long the claim is held: 60 seconds by default, more than 0 and at most 1 day. p_ttl is how long the key is
-kept: 24 hours by default, at least p_lease and at most 3650 days.
-Raises IK001 to IK006 for invalid arguments, and IK010 if other transactions change the key 100 times during the call.';
-
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.complete(
-    p_scope   text,
-    p_key     text,
-    p_fence   bigint,
-    p_status  int,
-    p_headers jsonb,
-    p_body    bytea
-)
-RETURNS guard.result
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    c_utc     CONSTANT interval := interval '0'; -- an offset is faster than a zone name
-    v_row     guard.idempotency_keys;
-    v_now     timestamptz := clock_timestamp();
-    v_address tid;
-    v_result  guard.result;
-BEGIN
-    IF p_status IS NULL OR p_status NOT BETWEEN 100 AND 599 THEN
-        RAISE EXCEPTION 'p_status must be an HTTP status, 100 to 599' USING ERRCODE = 'IK008';
-    END IF;
-    IF jsonb_typeof(p_headers) <> 'object' THEN
-        RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
-    END IF;
-
-    -- The TTL restarts at completion, so that the response is replayed even if the work took longer than the TTL. The
-    -- new expiry is computed in UTC, because Citus rejects arithmetic on a column if the result depends on the
-    -- session's time zone.
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        UPDATE guard.idempotency_keys AS k
-           SET response_status = p_status,
-               response_headers = coalesce(p_headers, '{}'),
-               response_body = coalesce(p_body, ''),
-               completed_at = v_now,
-               expires_at = (k.expires_at AT TIME ZONE c_utc + (v_now - k.locked_at)) AT TIME ZONE c_utc
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address;
-    ELSE
-        UPDATE guard.idempotency_keys AS k
-           SET response_status = p_status,
-               response_headers = coalesce(p_headers, '{}'),
-               response_body = coalesce(p_body, ''),
-               completed_at = v_now,
-               expires_at = (k.expires_at AT TIME ZONE c_utc + (v_now - k.locked_at)) AT TIME ZONE c_utc
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.fence = p_fence
-           AND k.completed_at IS NULL;
-    END IF;
-
-    IF FOUND THEN
-        v_result.outcome := 'completed';
-        v_result.fence := p_fence;
-        v_result.recovered := false;
-        v_result.response_status := p_status;
-        v_result.response_headers := coalesce(p_headers, '{}');
-        v_result.response_body := coalesce(p_body, '');
-        RETURN v_result;
-    END IF;
-
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
-        PERFORM pg_logical_emit_message(true, 'payonce', '');
-    END IF;
-    v_result.recovered := false;
-    IF v_address = '(0,0)' THEN
-        v_result.outcome := 'gone';
-        RETURN v_result;
-    END IF;
-
-    SELECT * INTO v_row
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND k.key = p_key;
-
-    IF NOT FOUND THEN
-        v_result.outcome := 'gone';
-    ELSIF v_row.completed_at IS NULL THEN
-        v_result.outcome := 'conflict';
-        v_result.retry_after_ms := guard.retry_after_ms(v_row.lease_until - v_now);
-    ELSE
-        v_result.outcome := 'replay';
-        v_result.response_status := v_row.response_status;
-        v_result.response_headers := v_row.response_headers;
-        v_result.response_body := v_row.response_body;
-    END IF;
-    RETURN v_result;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.complete(text, text, bigint, int, jsonb, bytea) IS
-'Stores the response and ends the claim. p_fence is the fencing token that claim returned. The outcome is one of:
-  completed  The response is stored, and every retry gets it.
-  replay     A response was stored earlier. Send the one in this result instead of your own.
-  conflict   Another attempt took the key over. Respond with 409 instead of your own result.
-  gone       The key was released or purged after your lease expired. Nothing is stored.
-p_headers is a JSON object or null. A null p_body is stored as empty. The claim''s TTL starts again.
-Raises IK001, IK002 and IK007 to IK009 for invalid arguments.';
-
 -- Earlier releases of the packages call this. Locks: the same as open_request.
 CREATE OR REPLACE FUNCTION guard.begin_request(
     p_scope              text,
@@ -914,80 +734,75 @@ identified by its p_ttl alone, which must therefore have random microseconds. Re
 is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';
 
 -- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.extend(p_scope text, p_key text, p_fence bigint, p_lease interval)
-RETURNS boolean
+CREATE OR REPLACE FUNCTION guard.finish(
+    p_ticket    text,
+    p_status    int,
+    p_body      text DEFAULT '',
+    p_headers   text DEFAULT '{"Content-Type": "application/json"}',
+    p_result    text DEFAULT 'by_status',
+    OUT status  int,
+    OUT headers text,
+    OUT body    text
+)
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_now     timestamptz;
-    v_address tid;
+    v_ticket  jsonb := guard.parse_ticket(p_ticket);
+    v_cookies jsonb;
+    v_closed  record;
 BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
-        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
+    IF (p_status BETWEEN 100 AND 599) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_status must be 100 to 599' USING ERRCODE = 'IK008';
     END IF;
-    -- Wait for the lock before reading the clock, so that the wait does not shorten the lease.
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        v_now := clock_timestamp();
-        UPDATE guard.idempotency_keys AS k
-           SET lease_until = v_now + p_lease
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address;
-        RETURN FOUND;
+    -- The work is already done, so accept every spelling of "nothing". PHP encodes an empty map as [].
+    status := p_status;
+    headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
+    -- A package replays only strings, and many frameworks keep a header's value as a list or a number.
+    IF (CASE WHEN jsonb_typeof(headers::jsonb) = 'object'
+             THEN EXISTS (SELECT FROM jsonb_each(headers::jsonb) AS h WHERE jsonb_typeof(h.value) <> 'string') END)
+    THEN
+        -- Several cookies cannot share one header line (RFC 6265, section 3), so they stay a list.
+        SELECT coalesce(jsonb_object_agg(h.key, j.joined) FILTER (WHERE NOT j.is_apart), '{}')::text,
+               jsonb_object_agg(h.key, h.value) FILTER (WHERE j.is_apart)
+          INTO headers, v_cookies
+          FROM jsonb_each(headers::jsonb) AS h,
+               LATERAL (SELECT string_agg(e.value, ', '), lower(h.key) = 'set-cookie' AND count(e.value) > 1
+                          FROM jsonb_array_elements_text('[]' || h.value) AS e) AS j (joined, is_apart)
+         WHERE j.joined IS NOT NULL;
     END IF;
-    IF NOT guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence) THEN
-        RETURN false;
+    body := coalesce(p_body, '');
+    -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
+    IF guard.classify_result(p_result, p_status, false) = 'success' THEN
+        IF NOT guard.hold(v_ticket ->> 'scope', v_ticket ->> 'key', (v_ticket ->> 'fence')::bigint) THEN
+            RAISE EXCEPTION 'this attempt no longer holds its key, so its transaction must not commit'
+                USING ERRCODE = 'IK019';
+        END IF;
     END IF;
-    v_now := clock_timestamp();
-    UPDATE guard.idempotency_keys AS k
-       SET lease_until = v_now + p_lease
-     WHERE k.scope = p_scope AND k.key = p_key;
-    RETURN FOUND;
+    SELECT * INTO v_closed
+      FROM guard.close_request(
+               v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence', (v_ticket ->> 'recovered')::boolean,
+               v_ticket ->> 'target', decode(v_ticket ->> 'hash', 'hex'), status, headers, convert_to(body, 'UTF8'),
+               p_result, p_recovers => (v_ticket ->> 'recovers')::boolean,
+               p_ttl_seconds => (v_ticket ->> 'ttl')::float8, p_schema => v_ticket ->> 'schema');
+    IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
+        SELECT * INTO status, headers, body
+          FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
+    ELSIF v_cookies IS NOT NULL THEN
+        headers := (headers::jsonb || v_cookies)::text;
+    END IF;
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
-'Makes the lease end p_lease from now (more than 0, at most 1 day). This also works after the lease has expired, unless the key
-was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
-Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';
-
--- Locks: the key's row until the transaction ends, so no takeover can come between this check and the caller's writes.
-CREATE OR REPLACE FUNCTION guard.hold(p_scope text, p_key text, p_fence bigint)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        RETURN coalesce(guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence) <> '(0,0)', false);
-    END IF;
-    PERFORM 1
-       FROM guard.idempotency_keys AS k
-      WHERE k.scope = p_scope AND k.key = p_key
-        AND k.fence = p_fence
-        AND k.completed_at IS NULL
-        FOR NO KEY UPDATE;
-    IF FOUND THEN
-        RETURN true;
-    END IF;
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    RETURN false;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.hold(text, text, bigint) IS
-'Checks that the caller still holds the key, and blocks takeovers until the current transaction ends. Call it first in a
-transaction that writes results. Returns false if the fencing token is stale or the key is completed or deleted.
-Raises IK001, IK002 and IK007 for invalid arguments.';
+COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
+'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
+transaction that writes the work''s rows. p_headers is a JSON object. Its numbers become strings, its lists are joined
+with commas, and its nulls are left out. A Set-Cookie list of several cookies is returned as a list, and is not stored.
+p_result is that of close_request: by default, a success or a decline is stored, and a 5xx leaves the key in doubt.
+A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
+stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
 
 -- PostgreSQL evaluates a parameter's default as the caller, so p_role is the caller's role and not the owner's.
 CREATE OR REPLACE FUNCTION guard.check_installation(p_role text DEFAULT current_user)
@@ -1593,6 +1408,262 @@ $function$;
 COMMENT ON FUNCTION guard.table_pages() IS
 'Internal: the size of the key table in pages.';
 
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.abandon(p_scope text, p_key text, p_fence bigint)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now     timestamptz := clock_timestamp();
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        UPDATE guard.idempotency_keys AS k
+           SET lease_until = least(k.lease_until, v_now), abandoned_fence = k.fence
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+    ELSE
+        UPDATE guard.idempotency_keys AS k
+           SET lease_until = least(k.lease_until, v_now), abandoned_fence = k.fence
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL;
+    END IF;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
+'Ends the lease now and leaves the key in doubt. The next identical request claims it with recovered = true.
+Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+Raises IK001, IK002 and IK007 for invalid arguments.';
+
+-- claim_key decides the outcome, and describes the locks and waits.
+CREATE OR REPLACE FUNCTION guard.claim(
+    p_scope        text,
+    p_key          text,
+    p_request_path text,
+    p_request_hash bytea,
+    p_lease        interval DEFAULT '60 seconds',
+    p_ttl          interval DEFAULT '24 hours'
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_result guard.result := guard.claim_key(p_scope, p_key, p_request_path, p_request_hash, p_lease, p_ttl, 'unless_noted');
+BEGIN
+    IF v_result.outcome = 'in_doubt' THEN
+        v_result.outcome := 'conflict';
+        v_result.recovered := false;
+        v_result.retry_after_ms := 1000;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
+'Claims an idempotency key before the work is done. The outcome is one of:
+  claimed   Do the work, then call complete, release or abandon with fence, the fencing token. If recovered is true, an
+            earlier attempt did not finish: check what it did, for example at the provider, before repeating the work.
+  replay    The work is done. Send response_status, response_headers and response_body.
+  conflict  Another attempt is running, or the key has a note and awaits its reconciler. Respond with 409; the client
+            may retry after retry_after_ms.
+  mismatch  The key was used with another path or body. Respond with 422.
+p_lease is how long the claim is held: 60 seconds by default, more than 0 and at most 1 day. p_ttl is how long the key is
+kept: 24 hours by default, at least p_lease and at most 3650 days.
+Raises IK001 to IK006 for invalid arguments, and IK010 if other transactions change the key 100 times during the call.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.complete(
+    p_scope   text,
+    p_key     text,
+    p_fence   bigint,
+    p_status  int,
+    p_headers jsonb,
+    p_body    bytea
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    c_utc     CONSTANT interval := interval '0'; -- an offset is faster than a zone name
+    v_row     guard.idempotency_keys;
+    v_now     timestamptz := clock_timestamp();
+    v_address tid;
+    v_result  guard.result;
+BEGIN
+    IF p_status IS NULL OR p_status NOT BETWEEN 100 AND 599 THEN
+        RAISE EXCEPTION 'p_status must be an HTTP status, 100 to 599' USING ERRCODE = 'IK008';
+    END IF;
+    IF jsonb_typeof(p_headers) <> 'object' THEN
+        RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
+    END IF;
+
+    -- The TTL restarts at completion, so that the response is replayed even if the work took longer than the TTL. The
+    -- new expiry is computed in UTC, because Citus rejects arithmetic on a column if the result depends on the
+    -- session's time zone.
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = coalesce(p_headers, '{}'),
+               response_body = coalesce(p_body, ''),
+               completed_at = v_now,
+               expires_at = (k.expires_at AT TIME ZONE c_utc + (v_now - k.locked_at)) AT TIME ZONE c_utc
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+    ELSE
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = coalesce(p_headers, '{}'),
+               response_body = coalesce(p_body, ''),
+               completed_at = v_now,
+               expires_at = (k.expires_at AT TIME ZONE c_utc + (v_now - k.locked_at)) AT TIME ZONE c_utc
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL;
+    END IF;
+
+    IF FOUND THEN
+        v_result.outcome := 'completed';
+        v_result.fence := p_fence;
+        v_result.recovered := false;
+        v_result.response_status := p_status;
+        v_result.response_headers := coalesce(p_headers, '{}');
+        v_result.response_body := coalesce(p_body, '');
+        RETURN v_result;
+    END IF;
+
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
+        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    END IF;
+    v_result.recovered := false;
+    IF v_address = '(0,0)' THEN
+        v_result.outcome := 'gone';
+        RETURN v_result;
+    END IF;
+
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+
+    IF NOT FOUND THEN
+        v_result.outcome := 'gone';
+    ELSIF v_row.completed_at IS NULL THEN
+        v_result.outcome := 'conflict';
+        v_result.retry_after_ms := guard.retry_after_ms(v_row.lease_until - v_now);
+    ELSE
+        v_result.outcome := 'replay';
+        v_result.response_status := v_row.response_status;
+        v_result.response_headers := v_row.response_headers;
+        v_result.response_body := v_row.response_body;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.complete(text, text, bigint, int, jsonb, bytea) IS
+'Stores the response and ends the claim. p_fence is the fencing token that claim returned. The outcome is one of:
+  completed  The response is stored, and every retry gets it.
+  replay     A response was stored earlier. Send the one in this result instead of your own.
+  conflict   Another attempt took the key over. Respond with 409 instead of your own result.
+  gone       The key was released or purged after your lease expired. Nothing is stored.
+p_headers is a JSON object or null. A null p_body is stored as empty. The claim''s TTL starts again.
+Raises IK001, IK002 and IK007 to IK009 for invalid arguments.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.extend(p_scope text, p_key text, p_fence bigint, p_lease interval)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now     timestamptz;
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF p_lease IS NULL OR p_lease <= interval '0' OR p_lease > interval '1 day' THEN
+        RAISE EXCEPTION 'p_lease must be longer than 0 and at most 1 day' USING ERRCODE = 'IK005';
+    END IF;
+    -- Wait for the lock before reading the clock, so that the wait does not shorten the lease.
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        v_now := clock_timestamp();
+        UPDATE guard.idempotency_keys AS k
+           SET lease_until = v_now + p_lease
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address;
+        RETURN FOUND;
+    END IF;
+    IF NOT guard.hold(p_scope => p_scope, p_key => p_key, p_fence => p_fence) THEN
+        RETURN false;
+    END IF;
+    v_now := clock_timestamp();
+    UPDATE guard.idempotency_keys AS k
+       SET lease_until = v_now + p_lease
+     WHERE k.scope = p_scope AND k.key = p_key;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.extend(text, text, bigint, interval) IS
+'Makes the lease end p_lease from now (more than 0, at most 1 day). This also works after the lease has expired, unless the key
+was taken over. Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+Stop working in that case. Raises IK001, IK002, IK005 and IK007 for invalid arguments.';
+
+-- Locks: the key's row until the transaction ends, so no takeover can come between this check and the caller's writes.
+CREATE OR REPLACE FUNCTION guard.hold(p_scope text, p_key text, p_fence bigint)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        RETURN coalesce(guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence) <> '(0,0)', false);
+    END IF;
+    PERFORM 1
+       FROM guard.idempotency_keys AS k
+      WHERE k.scope = p_scope AND k.key = p_key
+        AND k.fence = p_fence
+        AND k.completed_at IS NULL
+        FOR NO KEY UPDATE;
+    IF FOUND THEN
+        RETURN true;
+    END IF;
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    RETURN false;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.hold(text, text, bigint) IS
+'Checks that the caller still holds the key, and blocks takeovers until the current transaction ends. Call it first in a
+transaction that writes results. Returns false if the fencing token is stale or the key is completed or deleted.
+Raises IK001, IK002 and IK007 for invalid arguments.';
+
 CREATE OR REPLACE FUNCTION guard.is_held(p_scope text, p_key text)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -1615,6 +1686,118 @@ $function$;
 
 COMMENT ON FUNCTION guard.is_held(text, text) IS
 'Returns true if the key is claimed, not completed and within its lease.';
+
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_address tid;
+BEGIN
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
+        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.ctid = v_address
+           AND (k.note IS NULL OR k.created_at = k.locked_at);
+    ELSE
+        DELETE FROM guard.idempotency_keys AS k
+         WHERE k.scope = p_scope AND k.key = p_key
+           AND k.fence = p_fence
+           AND k.completed_at IS NULL
+           AND (k.note IS NULL OR k.created_at = k.locked_at);
+    END IF;
+    RETURN FOUND;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.release(text, text, bigint) IS
+'Deletes the key, so that a retry runs as a new request. Call it only if the work certainly had no effect; otherwise call abandon.
+Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
+A key with a note is released only by its first attempt.
+Raises IK001, IK002 and IK007 for invalid arguments.';
+
+-- Writes the key's row for an attempt that began with enter_request, which itself writes no row. p_ticket is the
+-- string that enter_request returned (see read_ticket). The ticket's claim token is stored in the row, so that a later
+-- call with the same ticket can tell that this attempt owns the row.
+-- Locks: the key's row.
+CREATE OR REPLACE FUNCTION guard.claim_ticket(
+    p_scope         text,
+    p_key           text,
+    p_ticket        text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_lease_seconds double precision,
+    p_ttl_seconds   double precision
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_entered timestamptz := guard.read_ticket(p_ticket);
+    v_token   bytea := decode(left(p_ticket, 32), 'hex');
+    v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
+    v_now     timestamptz := clock_timestamp();
+    v_path    text := guard.request_path(p_target);
+    v_ttl     interval := make_interval(secs => p_ttl_seconds);
+    v_lease   interval := least(make_interval(secs => p_lease_seconds), v_ttl);
+    v_claim   guard.result;
+BEGIN
+    PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
+                              p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
+    -- Try the insert before any lookup, for two reasons:
+    --   - If another attempt is still committing this key, an insert waits for it, whereas a lookup would miss its
+    --     row.
+    --   - Under SERIALIZABLE, a lookup can cause serialization failures between unrelated keys (see holder_row).
+    INSERT INTO guard.idempotency_keys AS k (
+        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
+    VALUES (
+        p_scope, p_key, v_path, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
+        v_now, v_now + v_lease, v_now, v_now + v_ttl, v_token, v_schema)
+    ON CONFLICT (scope, key) DO UPDATE
+       SET fence = k.fence
+     WHERE k.claim_token = v_token
+    RETURNING k.fence, k.created_at < k.locked_at INTO v_claim.fence, v_claim.recovered;
+    IF FOUND THEN
+        RETURN v_claim;
+    END IF;
+
+    -- If another attempt completed the key after this attempt began, keep the other attempt's result, even if its TTL
+    -- has passed since.
+    PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.completed_at >= v_entered;
+    IF FOUND THEN
+        RETURN v_claim;
+    END IF;
+    v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
+    -- Call claim_key only if the dry run above succeeded. A refusal would update the row, which another attempt may
+    -- still be about to complete.
+    IF v_claim.outcome = 'claimed' THEN
+        v_claim := guard.claim_key(
+            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
+            p_previous_hash => p_previous_hash, p_retry => 'transactional',
+            p_lease => v_lease, p_ttl => v_ttl, p_schema => v_schema);
+        UPDATE guard.idempotency_keys AS k
+           SET claim_token = v_token,
+               app_schema = v_schema
+         WHERE k.scope = p_scope AND k.key = p_key AND k.fence = v_claim.fence;
+    END IF;
+    RETURN v_claim;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.claim_ticket(text, text, text, text, bytea, bytea, double precision, double precision) IS
+'Internal: returns the fencing token of the ticket''s row, or a null one if another attempt has the key.';
 
 -- Claims a key inside the caller's transaction, with advisory locks instead of a row.
 -- Locks: the advisory locks of lock_key, until the transaction ends. It leaves no row changed or locked.
@@ -1676,24 +1859,18 @@ BEGIN
             headers := '{}';
             recovered := false;
             downstream_key := guard.downstream_key(p_scope, p_key, p_target, p_request_hash);
-        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
-        THEN
-            outcome := 'replay';
-            status := v_row.response_status;
-            headers := coalesce(v_row.response_headers::text, '{}');
-            body := v_row.response_body;
-            recovered := false;
+        ELSE
+            v_claim := guard.classify_key(v_row, p_target, p_request_hash, p_previous_hash, v_now, NULL);
         END IF;
     END IF;
 
     IF outcome IS NULL THEN
         v_path := guard.request_path(p_target);
-        IF v_locked THEN
+        IF NOT v_locked THEN
+            v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
+        ELSIF v_claim.outcome IS DISTINCT FROM 'replay' THEN
             v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
                                            make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds), p_schema);
-        ELSE
-            v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
         END IF;
         v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
         outcome := v_claim.outcome;
@@ -1731,6 +1908,215 @@ the response, also a replay, only after this transaction has committed without a
 Raises IK001 to IK006 for invalid arguments, 25006 instead of claiming a key in a read-only transaction, and 55P03 after
 waiting 250 ms for a lock.';
 
+-- Returns the downstream key, which is the idempotency key that the handler sends to its provider. It is derived from
+-- the request's hash, and must be the same for every attempt. An application that has changed how it hashes requests
+-- also passes the old hash, as p_previous_hash. If an earlier attempt stored the old hash in the idempotency key's
+-- row, the downstream key is derived from the old hash.
+-- Locks: none.
+CREATE OR REPLACE FUNCTION guard.find_downstream_key(
+    p_scope         text,
+    p_key           text,
+    p_request_path  text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_recovered     boolean
+)
+RETURNS text
+LANGUAGE plpgsql
+STABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+BEGIN
+    IF p_recovered AND p_previous_hash <> p_request_hash THEN
+        PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.request_hash = p_previous_hash;
+        IF FOUND THEN
+            p_request_hash := p_previous_hash;
+        END IF;
+    END IF;
+    RETURN guard.downstream_key(p_scope, p_key, p_request_path, p_request_hash);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.find_downstream_key(text, text, text, bytea, bytea, boolean) IS
+'Internal: returns the downstream key for the hash under which the key was claimed.';
+
+-- Takes and checks the advisory locks that keep duplicates of a request from running together. enter_request needs
+-- these locks because it writes no row for its key. If two attempts run despite the locks, the primary key lets only
+-- one of them commit.
+--
+-- The session that holds a key (the holder) has four kinds of advisory lock. Each lock is identified by a numeric ID.
+--
+--   period    Keeps duplicates out, but only for a limited time, like a lease. Time is divided into periods, each one
+--             lease long, and the key has a separate lock for each period. The holder locks the period that contains
+--             p_at and the next one. For example, a holder that starts in period 7 locks 7 and 8. A duplicate with the
+--             same lease length is refused in period 8 too, because it needs 8 and 9. In period 9 it needs 9 and 10,
+--             which are free. So a frozen holder stops blocking duplicates after one to two leases.
+--   presence  Shows that a session is using the key. It is a shared lock whose ID depends only on the key, so attempts
+--             see each other even if their leases or clocks differ. open_request may take it exclusively to insert a
+--             row.
+--   deadline  Shows when the holder's lease ends. It is a shared lock, and the lower 32 bits of its ID are that time
+--             in hundredths of a second. Other sessions read the ID from pg_locks.
+--   marker    Shows which request the holder is running, to tell a duplicate from a different request with the same
+--             key. Its ID has two parts: a hash of the key and a hash of the request.
+CREATE OR REPLACE FUNCTION guard.lock_key(
+    p_scope         text,
+    p_key           text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_lease_seconds double precision,
+    p_at            timestamptz,
+    p_action        text
+)
+RETURNS boolean
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    c_half     CONSTANT bigint := 4294967295;
+    v_name     text := ARRAY['guard', p_scope, p_key]::text;
+    v_at       double precision := date_part('epoch', p_at);
+    v_period   bigint := floor(v_at / greatest(p_lease_seconds, 0.001))::bigint;
+    v_this     bigint := hashtextextended(v_name, v_period);
+    v_next     bigint := hashtextextended(v_name, v_period + 1);
+    v_presence bigint := hashtextextended(p_key, hashtextextended(p_scope, 1));
+    v_key      int := hashtext(v_name);
+    v_deadline bigint := (v_key::bigint << 32) | (floor((v_at + least(p_lease_seconds, 86400)) * 100)::bigint & c_half);
+    v_request  int := hashtext(p_target || encode(p_request_hash, 'hex'));
+    v_locked   boolean;
+    v_now      bigint;
+BEGIN
+    CASE p_action
+    WHEN 'take', 'unpin' THEN
+        -- Take the deadline lock before the presence lock. Another session that finds our presence lock in pg_locks
+        -- can then also read when our lease ends.
+        v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
+                         WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
+                         WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
+                         ELSE pg_try_advisory_xact_lock_shared(v_presence) END;
+    WHEN 'pin' THEN
+        RETURN pg_try_advisory_lock(v_this) AND pg_try_advisory_lock(v_next)
+           AND pg_try_advisory_lock_shared(v_deadline) AND pg_try_advisory_lock_shared(v_presence);
+    WHEN 'share' THEN
+        v_locked := pg_try_advisory_xact_lock_shared(v_this);
+        IF v_locked THEN
+            -- If open_request is inserting the key's row in another session, this waits for that transaction to end,
+            -- just as an INSERT of the key would.
+            PERFORM pg_advisory_xact_lock_shared(v_presence);
+        END IF;
+    ELSE -- compare
+        IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
+            RETURN true;
+        END IF;
+        -- A marker lock shows which request the key's holder is running, and no session has the one for this request.
+        -- That does not prove that the holder is running a different request, because the holder takes and releases
+        -- its locks one by one. So report a mismatch (return false) only if pg_locks shows a marker lock for this key
+        -- and a different request. A wrongly reported mismatch would tell the client to pay under a new key.
+        RETURN NOT EXISTS (
+            SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
+             WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
+               AND l.classid = v_key::oid AND l.objid <> v_request::oid AND d.datname = current_database());
+    END CASE;
+
+    IF p_action = 'unpin' THEN
+        PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
+    -- Usually no other session holds the presence lock. To check that without reading pg_locks, try to take the lock
+    -- exclusively. The same expression releases it again, so that a cancelled query cannot leave it held.
+    ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
+        -- Another session may be using the key. Every such session has the key's presence lock, so look for that lock
+        -- in pg_locks. Return false (the key is busy) in either of these situations:
+        --   - The other session is running a request, and its lease has not expired. Such a session also has a
+        --     deadline lock, whose ID says when the lease ends.
+        --   - The other session has no deadline lock, which means that it is only writing the key's row, and p_action
+        --     is 'take'. The caller of 'take' (enter_request) would not see the uncommitted row.
+        v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
+        v_locked := NOT EXISTS (
+            SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
+             WHERE l.locktype = 'advisory' AND l.objsubid = 1 AND l.granted AND l.pid IS DISTINCT FROM pg_backend_pid() AND d.datname = current_database()
+             GROUP BY l.pid
+            HAVING bool_or(((l.classid::bigint << 32) | l.objid::bigint) = v_presence)
+               AND coalesce(bool_or(((l.objid::bigint - v_now) & c_half) < c_half / 2) FILTER (WHERE l.classid = v_key::oid), p_action = 'take'));
+    END IF;
+    -- Take the marker lock last, and succeed even if it is unavailable. Without it, a different request with the same
+    -- key merely gets conflict instead of mismatch.
+    RETURN CASE WHEN v_locked AND p_action <> 'share' THEN pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL ELSE v_locked END;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, timestamptz, text) IS
+'Internal: take locks the key for this transaction, and share keeps it from being taken. pin and unpin move the lock to the
+session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
+
+-- Makes a dry run of a claim: it calls claim_key and rolls back the writes. The rollback also releases the lock on
+-- the key's row. If the handler's transaction kept that lock, a handler that hangs would block the key forever.
+-- Locks: the same as guard.claim, but they are released before this function returns.
+CREATE OR REPLACE FUNCTION guard.preview_claim(
+    p_scope         text,
+    p_key           text,
+    p_request_path  text,
+    p_request_hash  bytea,
+    p_previous_hash bytea,
+    p_lease         interval,
+    p_ttl           interval,
+    p_schema        text
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_claim guard.result;
+BEGIN
+    v_claim := guard.claim_key(
+        p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
+        p_previous_hash => p_previous_hash, p_retry => 'transactional',
+        p_lease => least(p_lease, p_ttl), p_ttl => p_ttl, p_schema => p_schema);
+    RAISE EXCEPTION 'undo the claim' USING ERRCODE = 'IK019';
+EXCEPTION
+    WHEN SQLSTATE 'IK019' THEN
+        RETURN v_claim;
+    WHEN serialization_failure THEN
+        -- Another attempt changed the key after this transaction's snapshot. The client's retry will see its result.
+        v_claim.outcome := 'conflict';
+        v_claim.recovered := false;
+        RETURN v_claim;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text) IS
+'Internal: returns what claim_key would decide for a transactional route, and leaves the key unchanged.';
+
+-- Checks a ticket from enter_request, and returns the time at which it was issued. A ticket is these bytes, in hex:
+--   - The claim token: 8 bytes for that time, in microseconds since 1970, and 8 random bytes.
+--   - Optionally, a zero byte and the name of the application's schema. Later calls cannot look the schema up
+--     themselves, because the connection or its search_path may have changed.
+CREATE OR REPLACE FUNCTION guard.read_ticket(
+    p_ticket text
+)
+RETURNS timestamptz
+LANGUAGE plpgsql
+IMMUTABLE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+BEGIN
+    IF (p_ticket ~ '^00[0-9a-f]{30}(00([0-9a-f]{2})*){0,1}$') IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ticket must be the ticket that enter_request returned' USING ERRCODE = 'IK017';
+    END IF;
+    RETURN to_timestamp(('x' || left(p_ticket, 16))::bit(64)::bigint / 1000000::double precision);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.read_ticket(text) IS
+'Internal: returns the time at which a ticket was issued. Raises IK017.';
+
 -- Locks: the key's row until the transaction ends.
 CREATE OR REPLACE FUNCTION guard.record_claim(
     p_scope         text,
@@ -1767,6 +2153,57 @@ that commit, a failure or crash leaves the key in doubt. With p_has_effects = fa
 Returns false if another attempt has the key: roll back in that case. The request still ends with store_request.
 Raises IK001 to IK006 and IK017 for invalid arguments, and 55P03 after waiting 2 s for a lock.';
 
+-- Decides a request's outcome when another session holds the advisory locks on its key (see lock_key). The request is
+-- not always refused, because the other session might just be replaying a stored response. If the key has an unexpired
+-- row, that row determines the outcome: replay, conflict or mismatch.
+-- Locks: the same as lock_key.
+CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
+    p_scope         text,
+    p_key           text,
+    p_target        text,
+    p_request_hash  bytea,
+    p_previous_hash bytea
+)
+RETURNS guard.result
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+AS $function$
+DECLARE
+    v_now    timestamptz := clock_timestamp();
+    v_row    guard.idempotency_keys;
+    v_same   boolean;
+    v_result guard.result;
+BEGIN
+    -- First ask whether the session that holds the locks is running the same request, and then read the key's row. In
+    -- this order, the read finds the row even if that session commits and releases its locks between the two steps.
+    v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key;
+    IF FOUND THEN
+        v_result := guard.classify_key(
+            v_row, guard.request_path(p_target), p_request_hash, p_previous_hash, v_now, NULL);
+    END IF;
+    IF v_result.outcome = 'replay' THEN
+        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
+            PERFORM pg_logical_emit_message(true, 'payonce', '');
+        END IF;
+    ELSE
+        v_result.outcome := CASE WHEN v_result.outcome IN ('conflict', 'lapsed') THEN 'conflict'
+                                 WHEN v_result.outcome = 'mismatch' THEN 'mismatch'
+                                 WHEN v_same THEN 'conflict' ELSE 'mismatch' END;
+        v_result.recovered := false;
+    END IF;
+    RETURN v_result;
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.refuse_locked_key(text, text, text, bytea, bytea) IS
+'Internal: returns replay, conflict or mismatch for a key that lock_key could not lock.';
+
 -- Ends a request that began with enter_request.
 -- Locks: the key's row. If another attempt has stored its response but not yet committed, this call waits for it.
 CREATE OR REPLACE FUNCTION guard.store_request(
@@ -1798,35 +2235,10 @@ SET lock_timeout = '2s'
 AS $function$
 DECLARE
     v_now     timestamptz := clock_timestamp();
-    v_headers jsonb := p_headers::jsonb;
     v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
     v_token   bytea;
     v_claim   guard.result;
 BEGIN
-    -- A fast path for a successful response to a new key. If two attempts get here, the primary key lets only
-    -- one of them insert its row.
-    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND p_transaction IN ('committing', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
-        AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
-        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
-    THEN
-        INSERT INTO guard.idempotency_keys AS k (
-            scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
-            locked_at, lease_until, completed_at, created_at, expires_at, claim_token, app_schema)
-        VALUES (
-            p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint, p_status, v_headers, p_body,
-            v_now, v_now, v_now, v_now, v_now + make_interval(secs => p_ttl_seconds), decode(left(p_ticket, 32), 'hex'),
-            v_schema)
-        ON CONFLICT (scope, key) DO NOTHING;
-        IF FOUND THEN
-            outcome := 'completed';
-            status := 0;
-            headers := '{}';
-            RETURN;
-        END IF;
-    END IF;
-
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN
@@ -2868,77 +3280,6 @@ $function$;
 COMMENT ON FUNCTION guard.build_response(text, int, text, bytea) IS
 'Internal: the HTTP response for a replay of the given response, or for the refusal that p_outcome names.';
 
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.finish(
-    p_ticket    text,
-    p_status    int,
-    p_body      text DEFAULT '',
-    p_headers   text DEFAULT '{"Content-Type": "application/json"}',
-    p_result    text DEFAULT 'by_status',
-    OUT status  int,
-    OUT headers text,
-    OUT body    text
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_ticket  jsonb := guard.parse_ticket(p_ticket);
-    v_cookies jsonb;
-    v_closed  record;
-BEGIN
-    IF (p_status BETWEEN 100 AND 599) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_status must be 100 to 599' USING ERRCODE = 'IK008';
-    END IF;
-    -- The work is already done, so accept every spelling of "nothing". PHP encodes an empty map as [].
-    status := p_status;
-    headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
-    -- A package replays only strings, and many frameworks keep a header's value as a list or a number.
-    IF (CASE WHEN jsonb_typeof(headers::jsonb) = 'object'
-             THEN EXISTS (SELECT FROM jsonb_each(headers::jsonb) AS h WHERE jsonb_typeof(h.value) <> 'string') END)
-    THEN
-        -- Several cookies cannot share one header line (RFC 6265, section 3), so they stay a list.
-        SELECT coalesce(jsonb_object_agg(h.key, j.joined) FILTER (WHERE NOT j.is_apart), '{}')::text,
-               jsonb_object_agg(h.key, h.value) FILTER (WHERE j.is_apart)
-          INTO headers, v_cookies
-          FROM jsonb_each(headers::jsonb) AS h,
-               LATERAL (SELECT string_agg(e.value, ', '), lower(h.key) = 'set-cookie' AND count(e.value) > 1
-                          FROM jsonb_array_elements_text('[]' || h.value) AS e) AS j (joined, is_apart)
-         WHERE j.joined IS NOT NULL;
-    END IF;
-    body := coalesce(p_body, '');
-    -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
-    IF guard.classify_result(p_result, p_status, false) = 'success' THEN
-        IF NOT guard.hold(v_ticket ->> 'scope', v_ticket ->> 'key', (v_ticket ->> 'fence')::bigint) THEN
-            RAISE EXCEPTION 'this attempt no longer holds its key, so its transaction must not commit'
-                USING ERRCODE = 'IK019';
-        END IF;
-    END IF;
-    SELECT * INTO v_closed
-      FROM guard.close_request(
-               v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence', (v_ticket ->> 'recovered')::boolean,
-               v_ticket ->> 'target', decode(v_ticket ->> 'hash', 'hex'), status, headers, convert_to(body, 'UTF8'),
-               p_result, p_recovers => (v_ticket ->> 'recovers')::boolean,
-               p_ttl_seconds => (v_ticket ->> 'ttl')::float8, p_schema => v_ticket ->> 'schema');
-    IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
-        SELECT * INTO status, headers, body
-          FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
-    ELSIF v_cookies IS NOT NULL THEN
-        headers := (headers::jsonb || v_cookies)::text;
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
-'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
-transaction that writes the work''s rows. p_headers is a JSON object. Its numbers become strings, its lists are joined
-with commas, and its nulls are left out. A Set-Cookie list of several cookies is returned as a list, and is not stored.
-p_result is that of close_request: by default, a success or a decline is stored, and a 5xx leaves the key in doubt.
-A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
-stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
-
 -- Generated from clients/contract.json by "make generate". Do not edit.
 CREATE OR REPLACE FUNCTION guard.get_contract()
 RETURNS jsonb
@@ -3082,31 +3423,6 @@ $function$;
 
 COMMENT ON FUNCTION guard.parse_ticket(text) IS 'Internal: the fields of a ticket of start.';
 
--- The limit of ten leases is what lets a reconciler assume that an attempt has ended.
--- Locks: the same as renew_request.
-CREATE OR REPLACE FUNCTION guard.renew(p_ticket text)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_ticket jsonb := guard.parse_ticket(p_ticket);
-    v_left   float8 := date_part('epoch', (v_ticket ->> 'deadline')::timestamptz - clock_timestamp());
-BEGIN
-    IF v_left <= 0 THEN
-        RETURN false;
-    END IF;
-    RETURN guard.renew_request(v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence',
-                               least((v_ticket ->> 'lease')::float8, v_left));
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.renew(text) IS
-'Holds the key of a ticket of start for another lease from now. Call it in autocommit mode, every third of a lease.
-Returns false once ten leases have passed since start. It does not tell whether the caller still holds the key.';
-
 -- A client that adds its header again for each retry sends "k", then "k, k", and then "k, k, k".
 -- Locks: none.
 CREATE OR REPLACE FUNCTION guard.resolve_key(p_scope text, p_header text)
@@ -3160,144 +3476,6 @@ COMMENT ON FUNCTION guard.resolve_key(text, text) IS
 'Returns the key to claim for an Idempotency-Key header, or null if the header is invalid. An unquoted header that joins
 copies of one key with commas means that key, unless the scope has already stored the joined copies. start calls this
 function itself. Other callers need it only for a header that contains a comma.';
-
--- A procedure that commits can neither be SECURITY DEFINER nor set its search_path, so this one qualifies every name.
--- Its results are INOUT parameters with defaults, because CALL would need a placeholder for each OUT parameter.
-CREATE OR REPLACE PROCEDURE guard.start(
-    p_scope              text,
-    p_idempotency_key    text,
-    p_target             text,
-    p_request            text,
-    p_attempt            uuid,
-    p_note               text DEFAULT NULL,
-    p_recovers           boolean DEFAULT false,
-    p_lease_seconds      double precision DEFAULT 60,
-    p_ttl_seconds        double precision DEFAULT 86400,
-    INOUT ticket         text DEFAULT NULL,
-    INOUT downstream_key text DEFAULT NULL,
-    INOUT check_first    boolean DEFAULT NULL,
-    INOUT status         int DEFAULT NULL,
-    INOUT headers        text DEFAULT NULL,
-    INOUT body           text DEFAULT NULL
-)
-LANGUAGE plpgsql
-SECURITY INVOKER
-AS $procedure$
-BEGIN
-    -- This block only improves an error message. Its COMMIT always fails, but with this text only if the caller has a
-    -- transaction. On a server with another language, the next COMMIT refuses that caller.
-    BEGIN
-        PERFORM 'pragma:disable:check'; -- plpgsql_check reports that failure
-        COMMIT;
-    EXCEPTION
-        WHEN invalid_transaction_termination THEN
-            IF SQLERRM OPERATOR(pg_catalog.=) 'invalid transaction termination' THEN
-                RAISE EXCEPTION 'call guard.start in autocommit mode: its claim must commit before the work begins'
-                    USING ERRCODE = '2D000';
-            END IF;
-    END;
-    -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
-    COMMIT;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    SELECT * INTO ticket, downstream_key, check_first, status, headers, body
-      FROM guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note, p_recovers,
-                                      p_lease_seconds, p_ttl_seconds);
-    COMMIT;
-END;
-$procedure$;
-
-COMMENT ON PROCEDURE guard.start IS
-'Claims the key of a request, and commits. CALL it in autocommit mode. If ticket is null, send status, headers (a JSON
-object) and body: they are a replay or a refusal. Otherwise do the work, and pass ticket to finish.
-p_scope identifies the caller. p_idempotency_key is the header as it arrived. p_target is the method, path and query, and
-p_request is the body; a retry must repeat both. p_attempt is a new UUID for each call, so that no cache can answer it.
-p_note and p_recovers are those of open_request_with_note, and so are the results downstream_key and check_first.
-Raises 2D000 inside a transaction, and IK001, IK003 to IK006, IK017 and IK020 for invalid arguments.';
-
--- Locks: the same as open_request_with_note.
-CREATE OR REPLACE FUNCTION guard.start_in_transaction(
-    p_scope            text,
-    p_idempotency_key  text,
-    p_target           text,
-    p_request          text,
-    p_attempt          uuid,
-    p_note             text DEFAULT NULL,
-    p_recovers         boolean DEFAULT false,
-    p_lease_seconds    double precision DEFAULT 60,
-    p_ttl_seconds      double precision DEFAULT 86400,
-    p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
-    OUT ticket         text,
-    OUT downstream_key text,
-    OUT check_first    boolean,
-    OUT status         int,
-    OUT headers        text,
-    OUT body           text
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-DECLARE
-    v_key     text := CASE WHEN strpos(p_idempotency_key, ',') > 0 THEN guard.resolve_key(p_scope, p_idempotency_key)
-                           ELSE guard.parse_key(p_idempotency_key) END;
-    v_hash    bytea := sha256(convert_to(coalesce(p_request, ''), 'UTF8'));
-    v_outcome text := CASE WHEN p_idempotency_key IS NULL THEN 'key_missing'
-                           WHEN v_key IS NULL THEN 'key_invalid'
-                           WHEN coalesce(p_scope, '') = '' THEN 'scope_missing' END;
-    v_claim   record;
-    v_stored  bytea;
-BEGIN
-    IF p_attempt IS NULL THEN
-        RAISE EXCEPTION 'p_attempt must be a new UUID for each call' USING ERRCODE = 'IK017';
-    ELSIF coalesce(p_target, '') = '' THEN
-        RAISE EXCEPTION 'p_target must be the method and path, such as POST /charges' USING ERRCODE = 'IK003';
-    -- JavaScript and PHP write these texts for any parsed body, so all requests would count as the same one.
-    ELSIF p_request = 'Array' OR p_request LIKE '[object %]' THEN
-        RAISE EXCEPTION 'p_request must be the text of the body, but it is the placeholder for an object'
-            USING ERRCODE = 'IK004', HINT = 'Pass the raw body, or encode the parsed body as JSON.';
-    ELSIF (p_lease_seconds BETWEEN 0.001 AND 86400) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_lease_seconds must be 0.001 to 86400' USING ERRCODE = 'IK005';
-    ELSIF (p_ttl_seconds BETWEEN p_lease_seconds AND 315360000) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_ttl_seconds must be at least the lease and at most 3650 days' USING ERRCODE = 'IK006';
-    END IF;
-    p_recovers := p_recovers IS TRUE;
-    IF v_outcome IS NULL THEN
-        BEGIN
-            SELECT * INTO v_claim
-              FROM guard.open_request_with_note(
-                       p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers,
-                       p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
-                       p_note => p_note);
-            v_outcome := CASE WHEN v_claim.outcome = 'mismatch' AND v_claim.in_doubt THEN 'mismatch_in_doubt'
-                              ELSE v_claim.outcome END;
-        EXCEPTION
-            WHEN lock_not_available OR SQLSTATE 'IK010' THEN
-                v_outcome := 'conflict';
-        END;
-    END IF;
-
-    IF v_outcome = 'claimed' THEN
-        downstream_key := v_claim.downstream_key;
-        check_first := v_claim.check_first;
-        ticket := jsonb_build_object(
-            'scope', p_scope, 'key', v_key, 'fence', v_claim.fence, 'recovered', v_claim.recovered, 'target', p_target,
-            'hash', encode(v_hash, 'hex'), 'recovers', p_recovers, 'lease', p_lease_seconds, 'ttl', p_ttl_seconds,
-            'schema', p_schema, 'deadline', clock_timestamp() + make_interval(secs => 10 * p_lease_seconds))::text;
-        RETURN;
-    ELSIF v_outcome = 'replay' THEN
-        status := v_claim.status;
-        headers := v_claim.headers;
-        v_stored := v_claim.body;
-    END IF;
-    SELECT * INTO status, headers, body FROM guard.build_response(v_outcome, status, headers, v_stored);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.start_in_transaction IS
-'The same as start, as a function that does not commit. Use it only if all the work is in this transaction, because a
-rollback forgets the key. A concurrent duplicate waits for 250 ms, and then gets a 409 response. On Citus, it waits
-until this transaction ends.';
 
 -- pg_cron lives in the one database that cron.database_name names:
 -- https://github.com/citusdata/pg_cron#setting-up-pg_cron
@@ -4363,41 +4541,30 @@ $function$;
 COMMENT ON FUNCTION guard.mark_loss(timestamptz) IS
 'For the owner: records a loss of commits that cannot be detected, or ends the recovery window if p_at is null.';
 
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.release(p_scope text, p_key text, p_fence bigint)
+-- The limit of ten leases is what lets a reconciler assume that an attempt has ended.
+-- Locks: the same as renew_request.
+CREATE OR REPLACE FUNCTION guard.renew(p_ticket text)
 RETURNS boolean
 LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_address tid;
+    v_ticket jsonb := guard.parse_ticket(p_ticket);
+    v_left   float8 := date_part('epoch', (v_ticket ->> 'deadline')::timestamptz - clock_timestamp());
 BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-    IF current_setting('transaction_isolation') IN ('repeatable read', 'serializable') THEN
-        v_address := guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => p_fence);
-        DELETE FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.ctid = v_address
-           AND (k.note IS NULL OR k.created_at = k.locked_at);
-    ELSE
-        DELETE FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND k.key = p_key
-           AND k.fence = p_fence
-           AND k.completed_at IS NULL
-           AND (k.note IS NULL OR k.created_at = k.locked_at);
+    IF v_left <= 0 THEN
+        RETURN false;
     END IF;
-    RETURN FOUND;
+    RETURN guard.renew_request(v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence',
+                               least((v_ticket ->> 'lease')::float8, v_left));
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.release(text, text, bigint) IS
-'Deletes the key, so that a retry runs as a new request. Call it only if the work certainly had no effect; otherwise call abandon.
-Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
-A key with a note is released only by its first attempt.
-Raises IK001, IK002 and IK007 for invalid arguments.';
+COMMENT ON FUNCTION guard.renew(text) IS
+'Holds the key of a ticket of start for another lease from now. Call it in autocommit mode, every third of a lease.
+Returns false once ten leases have passed since start. It does not tell whether the caller still holds the key.';
 
 -- Locks: the key's row. Waits for a claim that is still being committed.
 CREATE OR REPLACE FUNCTION guard.cancel_request(p_scope text, p_key text, p_token bytea, OUT ok boolean)
@@ -4892,6 +5059,7 @@ DECLARE
     v_elapsed  double precision;
     v_lost     double precision;
     v_row      guard.idempotency_keys;
+    v_known    guard.result;
 BEGIN
     -- The loop below indexes the arrays, so they must all run from 1 to the same length.
     IF (array_lower(p_keys, 1) = 1 AND array_ndims(p_keys) = 1 AND array_dims(p_keys) = ALL (ARRAY[
@@ -4966,16 +5134,11 @@ BEGIN
             CONTINUE WHEN (CASE WHEN v_row.completed_at IS NULL THEN v_row.lease_until ELSE v_row.expires_at END > v_now) IS NOT TRUE;
             fence := '0';
             check_first := false;
-            IF v_row.request_hash <> p_request_hashes[member] OR v_row.request_path <> p_targets[member] THEN
-                outcome := 'mismatch';
-            ELSIF v_row.completed_at IS NULL THEN
-                outcome := 'conflict';
-            ELSE
-                outcome := 'replay';
-                status := v_row.response_status;
-                headers := v_row.response_headers::text;
-                body := v_row.response_body;
-            END IF;
+            v_known := guard.classify_key(v_row, p_targets[member], p_request_hashes[member], NULL, v_now, NULL);
+            outcome := v_known.outcome;
+            status := coalesce(v_known.response_status, 0);
+            headers := coalesce(v_known.response_headers::text, '{}');
+            body := v_known.response_body;
         END IF;
         RETURN NEXT;
     END LOOP;
@@ -5139,9 +5302,6 @@ AS $function$
 DECLARE
     v_row      guard.idempotency_keys;
     v_now      timestamptz;
-    v_expired  boolean;
-    v_same     boolean;
-    v_until    timestamptz;
     v_fence    bigint;
     v_result   guard.result;
     v_due      timestamptz;
@@ -5165,35 +5325,17 @@ BEGIN
              WHERE k.scope = p_scope AND k.key = p_key;
 
             IF FOUND THEN
-                v_same := v_row.request_hash IN (p_request_hash, p_previous_hash) AND v_row.request_path = p_request_path;
-                v_expired := v_row.expires_at <= v_now AND v_row.note IS NULL;
-                IF v_row.completed_at IS NULL THEN
-                    v_until := v_row.lease_until;
-                    IF v_until <= v_now AND (v_same OR v_expired) THEN
-                        v_until := greatest(v_until, guard.find_renewal(p_scope, p_key, nullif(v_row.fence, v_row.abandoned_fence)));
-                    END IF;
-                    v_expired := v_expired AND v_until <= v_now;
-                END IF;
-                IF v_same AND NOT v_expired THEN
-                    IF v_row.completed_at IS NOT NULL THEN
-                        v_result.outcome := 'replay';
-                        v_result.response_status := v_row.response_status;
-                        v_result.response_headers := v_row.response_headers;
-                        v_result.response_body := v_row.response_body;
-                    ELSIF v_until > v_now THEN
-                        v_result.outcome := 'conflict';
-                        v_result.retry_after_ms := guard.retry_after_ms(v_until - v_now);
-                    END IF;
-                END IF;
-                IF v_result.outcome IS NULL THEN
+                v_result := guard.classify_key(v_row, p_request_path, p_request_hash, p_previous_hash, v_now, NULL);
+                IF v_result.outcome NOT IN ('replay', 'conflict') THEN
                     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
                                               p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
-                    IF v_same IS NOT TRUE AND NOT v_expired THEN
-                        v_result.outcome := 'mismatch';
+                    IF v_result.outcome <> 'mismatch' AND v_row.completed_at IS NULL THEN
+                        v_result := guard.classify_key(
+                            v_row, p_request_path, p_request_hash, p_previous_hash, v_now,
+                            guard.find_renewal(p_scope, p_key, nullif(v_row.fence, v_row.abandoned_fence)));
                     END IF;
                 END IF;
-                IF v_result.outcome IS NOT NULL THEN
-                    v_result.recovered := false;
+                IF v_result.outcome IN ('replay', 'conflict', 'mismatch') THEN
                     IF current_setting('synchronous_standby_names') <> '' THEN
                         PERFORM pg_logical_emit_message(true, 'payonce', '');
                     END IF;
@@ -5214,7 +5356,7 @@ BEGIN
                 RETURN guard.take_over(
                     p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
                     p_lease => p_lease, p_ttl => p_ttl, p_retry => p_retry, p_token => p_token, p_schema => p_schema,
-                    p_note => p_note, p_same => v_same IS TRUE, p_expired => v_expired);
+                    p_note => p_note, p_same => v_result.outcome <> 'vacant', p_expired => v_result.outcome <> 'lapsed');
             END IF;
         END IF;
 
@@ -5263,81 +5405,55 @@ $function$;
 COMMENT ON FUNCTION guard.claim_key IS
 'Internal: the rules of claim and open_request. take_over describes p_retry.';
 
--- Writes the key's row for an attempt that began with enter_request, which itself writes no row. p_ticket is the
--- string that enter_request returned (see read_ticket). The ticket's claim token is stored in the row, so that a later
--- call with the same ticket can tell that this attempt owns the row.
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.claim_ticket(
-    p_scope         text,
-    p_key           text,
-    p_ticket        text,
-    p_target        text,
+-- Decides what a key's row means for a request that wants the key. The outcome is one of:
+--   replay    The row has this request's response.
+--   conflict  An attempt at this request holds the key.
+--   mismatch  The key belongs to another request.
+--   lapsed    An attempt at this request has lost its lease without finishing.
+--   expired   The key's TTL has ended, and it was used for this request.
+--   vacant    The key's TTL has ended, and it was used for another request.
+-- The last three are for take_over to decide. p_renewed_until is the end of a renewal, which the row does not show.
+-- p_row is a record, because a function with the table's row type would be dropped when Citus rebuilds the table.
+CREATE OR REPLACE FUNCTION guard.classify_key(
+    p_row           record,
+    p_request_path  text,
     p_request_hash  bytea,
     p_previous_hash bytea,
-    p_lease_seconds double precision,
-    p_ttl_seconds   double precision
+    p_now           timestamptz,
+    p_renewed_until timestamptz
 )
 RETURNS guard.result
 LANGUAGE plpgsql
-VOLATILE
+IMMUTABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_entered timestamptz := guard.read_ticket(p_ticket);
-    v_token   bytea := decode(left(p_ticket, 32), 'hex');
-    v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
-    v_now     timestamptz := clock_timestamp();
-    v_path    text := guard.request_path(p_target);
-    v_ttl     interval := make_interval(secs => p_ttl_seconds);
-    v_lease   interval := least(make_interval(secs => p_lease_seconds), v_ttl);
-    v_claim   guard.result;
+    v_row     guard.idempotency_keys := p_row;
+    v_same    boolean := v_row.request_hash IN (p_request_hash, p_previous_hash)
+                         AND v_row.request_path = p_request_path;
+    v_until   timestamptz := greatest(v_row.lease_until, p_renewed_until);
+    v_held    boolean := v_row.completed_at IS NULL AND v_until > p_now;
+    v_outcome text;
 BEGIN
-    PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
-                              p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
-    -- Try the insert before any lookup, for two reasons:
-    --   - If another attempt is still committing this key, an insert waits for it, whereas a lookup would miss its
-    --     row.
-    --   - Under SERIALIZABLE, a lookup can cause serialization failures between unrelated keys (see holder_row).
-    INSERT INTO guard.idempotency_keys AS k (
-        scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
-    VALUES (
-        p_scope, p_key, v_path, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint,
-        v_now, v_now + v_lease, v_now, v_now + v_ttl, v_token, v_schema)
-    ON CONFLICT (scope, key) DO UPDATE
-       SET fence = k.fence
-     WHERE k.claim_token = v_token
-    RETURNING k.fence, k.created_at < k.locked_at INTO v_claim.fence, v_claim.recovered;
-    IF FOUND THEN
-        RETURN v_claim;
+    IF v_row.expires_at <= p_now AND v_row.note IS NULL AND NOT v_held THEN
+        v_outcome := CASE WHEN v_same THEN 'expired' ELSE 'vacant' END;
+    ELSIF v_same IS NOT TRUE THEN
+        v_outcome := 'mismatch';
+    ELSIF v_row.completed_at IS NOT NULL THEN
+        RETURN ROW('replay', NULL, false, v_row.response_status, v_row.response_headers, v_row.response_body,
+                   NULL)::guard.result;
+    ELSIF v_held THEN
+        RETURN ROW('conflict', NULL, false, NULL, NULL, NULL, guard.retry_after_ms(v_until - p_now))::guard.result;
+    ELSE
+        v_outcome := 'lapsed';
     END IF;
-
-    -- If another attempt completed the key after this attempt began, keep the other attempt's result, even if its TTL
-    -- has passed since.
-    PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.completed_at >= v_entered;
-    IF FOUND THEN
-        RETURN v_claim;
-    END IF;
-    v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash, v_lease, v_ttl, v_schema);
-    -- Call claim_key only if the dry run above succeeded. A refusal would update the row, which another attempt may
-    -- still be about to complete.
-    IF v_claim.outcome = 'claimed' THEN
-        v_claim := guard.claim_key(
-            p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-            p_previous_hash => p_previous_hash, p_retry => 'transactional',
-            p_lease => v_lease, p_ttl => v_ttl, p_schema => v_schema);
-        UPDATE guard.idempotency_keys AS k
-           SET claim_token = v_token,
-               app_schema = v_schema
-         WHERE k.scope = p_scope AND k.key = p_key AND k.fence = v_claim.fence;
-    END IF;
-    RETURN v_claim;
+    RETURN ROW(v_outcome, NULL, false, NULL, NULL, NULL, NULL)::guard.result;
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.claim_ticket(text, text, text, text, bytea, bytea, double precision, double precision) IS
-'Internal: returns the fencing token of the ticket''s row, or a null one if another attempt has the key.';
+COMMENT ON FUNCTION guard.classify_key IS
+'Internal: returns replay, conflict, mismatch, lapsed, expired or vacant for a key''s row.';
 
 -- close_request documents these rules.
 CREATE OR REPLACE FUNCTION guard.classify_result(
@@ -5385,8 +5501,7 @@ COMMENT ON FUNCTION guard.downstream_key(text, text, text, bytea) IS
 'Internal: a version 8 UUID that is the same for every attempt at one request.';
 
 -- Decides what happens to a key after its handler has run: the response is stored, the key is released, or the key is
--- left in doubt. complete_request and store_request store a success in their own fast paths, and use this function for
--- everything else.
+-- left in doubt. complete_request stores a success in its own fast path, and uses this function for everything else.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -5412,11 +5527,16 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_meaning text := guard.classify_result(p_result, p_status, p_store_408);
-    v_final   boolean := v_meaning IN ('success', 'failure');
-    v_held    boolean := false;
-    v_row     guard.idempotency_keys;
-    v_result  guard.result;
+    v_meaning   text := guard.classify_result(p_result, p_status, p_store_408);
+    v_final     boolean := v_meaning IN ('success', 'failure');
+    v_held      boolean := false;
+    -- The response to store, and whether the claim that stores it followed an unfinished attempt.
+    v_status    int := p_status;
+    v_headers   jsonb := p_headers;
+    v_body      bytea := p_body;
+    v_recovered boolean := p_recovered;
+    v_row       guard.idempotency_keys;
+    v_result    guard.result;
 BEGIN
     IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
         RAISE EXCEPTION 'p_transaction must be none, open, committing or ended' USING ERRCODE = 'IK016';
@@ -5433,33 +5553,33 @@ BEGIN
     -- back, because its response would report rows that do not exist.
     IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
         IF p_body IS NULL THEN
-            p_status := 409;
-            p_headers := jsonb_build_object('Content-Type', 'application/problem+json');
-            p_body := convert_to(jsonb_build_object(
+            v_status := 409;
+            v_headers := jsonb_build_object('Content-Type', 'application/problem+json');
+            v_body := convert_to(jsonb_build_object(
                 'type', 'https://github.com/payonce/payonce/blob/main/docs/problems.md#answer_not_stored',
                 'title', 'The work was done; its answer was too large to be stored',
                 'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
-                'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
+                'status', v_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
         END IF;
         IF v_meaning = 'success' THEN
             PERFORM guard.drop_note(p_scope, p_key, p_fence);
         END IF;
         v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
-                                   p_status => p_status, p_headers => p_headers, p_body => p_body);
+                                   p_status => v_status, p_headers => v_headers, p_body => v_body);
         -- This attempt lost its claim, but its work is done. Claim the key again and store the response, unless another
         -- attempt is running or has finished.
         IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
             v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
                                     p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
             IF v_result.outcome = 'claimed' THEN
-                p_recovered := v_result.recovered;
+                v_recovered := v_result.recovered;
                 v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
-                                           p_status => p_status, p_headers => p_headers, p_body => p_body);
+                                           p_status => v_status, p_headers => v_headers, p_body => v_body);
             END IF;
         END IF;
         IF v_result.outcome = 'completed' THEN
             -- This attempt's failure proves nothing about the attempt before it.
-            IF p_recovered AND v_meaning = 'failure' THEN
+            IF v_recovered AND v_meaning = 'failure' THEN
                 PERFORM guard.record_dropped_doubt(p_scope, p_key, 'covered');
             END IF;
             v_result.response_body := NULL; -- the caller has it
@@ -5519,40 +5639,6 @@ $function$;
 COMMENT ON FUNCTION guard.end_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, text, text, boolean, boolean, interval) IS
 'Internal: the rules of close_request.';
 
--- Returns the downstream key, which is the idempotency key that the handler sends to its provider. It is derived from
--- the request's hash, and must be the same for every attempt. An application that has changed how it hashes requests
--- also passes the old hash, as p_previous_hash. If an earlier attempt stored the old hash in the idempotency key's
--- row, the downstream key is derived from the old hash.
--- Locks: none.
-CREATE OR REPLACE FUNCTION guard.find_downstream_key(
-    p_scope         text,
-    p_key           text,
-    p_request_path  text,
-    p_request_hash  bytea,
-    p_previous_hash bytea,
-    p_recovered     boolean
-)
-RETURNS text
-LANGUAGE plpgsql
-STABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    IF p_recovered AND p_previous_hash <> p_request_hash THEN
-        PERFORM 1 FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key AND k.request_hash = p_previous_hash;
-        IF FOUND THEN
-            p_request_hash := p_previous_hash;
-        END IF;
-    END IF;
-    RETURN guard.downstream_key(p_scope, p_key, p_request_path, p_request_hash);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.find_downstream_key(text, text, text, bytea, bytea, boolean) IS
-'Internal: returns the downstream key for the hash under which the key was claimed.';
-
 -- Reads an attempt's renewal before its key is taken from it.
 -- Locks: none after it returns. Above READ COMMITTED, it waits for a renewal that is being committed.
 CREATE OR REPLACE FUNCTION guard.find_renewal(p_scope text, p_key text, p_fence bigint)
@@ -5603,181 +5689,6 @@ $function$;
 COMMENT ON FUNCTION guard.find_renewal(text, text, bigint) IS
 'Internal: returns until when the attempt renewed its lease, or null. A renewal that the snapshot hides counts as running.';
 
--- Takes and checks the advisory locks that keep duplicates of a request from running together. enter_request needs
--- these locks because it writes no row for its key. If two attempts run despite the locks, the primary key lets only
--- one of them commit.
---
--- The session that holds a key (the holder) has four kinds of advisory lock. Each lock is identified by a numeric ID.
---
---   period    Keeps duplicates out, but only for a limited time, like a lease. Time is divided into periods, each one
---             lease long, and the key has a separate lock for each period. The holder locks the period that contains
---             p_at and the next one. For example, a holder that starts in period 7 locks 7 and 8. A duplicate with the
---             same lease length is refused in period 8 too, because it needs 8 and 9. In period 9 it needs 9 and 10,
---             which are free. So a frozen holder stops blocking duplicates after one to two leases.
---   presence  Shows that a session is using the key. It is a shared lock whose ID depends only on the key, so attempts
---             see each other even if their leases or clocks differ. open_request may take it exclusively to insert a
---             row.
---   deadline  Shows when the holder's lease ends. It is a shared lock, and the lower 32 bits of its ID are that time
---             in hundredths of a second. Other sessions read the ID from pg_locks.
---   marker    Shows which request the holder is running, to tell a duplicate from a different request with the same
---             key. Its ID has two parts: a hash of the key and a hash of the request.
-CREATE OR REPLACE FUNCTION guard.lock_key(
-    p_scope         text,
-    p_key           text,
-    p_target        text,
-    p_request_hash  bytea,
-    p_lease_seconds double precision,
-    p_at            timestamptz,
-    p_action        text
-)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    c_half     CONSTANT bigint := 4294967295;
-    v_name     text := ARRAY['guard', p_scope, p_key]::text;
-    v_at       double precision := date_part('epoch', p_at);
-    v_period   bigint := floor(v_at / greatest(p_lease_seconds, 0.001))::bigint;
-    v_this     bigint := hashtextextended(v_name, v_period);
-    v_next     bigint := hashtextextended(v_name, v_period + 1);
-    v_presence bigint := hashtextextended(p_key, hashtextextended(p_scope, 1));
-    v_key      int := hashtext(v_name);
-    v_deadline bigint := (v_key::bigint << 32) | (floor((v_at + least(p_lease_seconds, 86400)) * 100)::bigint & c_half);
-    v_request  int := hashtext(p_target || encode(p_request_hash, 'hex'));
-    v_locked   boolean;
-    v_now      bigint;
-BEGIN
-    CASE p_action
-    WHEN 'take', 'unpin' THEN
-        -- Take the deadline lock before the presence lock. Another session that finds our presence lock in pg_locks
-        -- can then also read when our lease ends.
-        v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
-                         WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
-                         WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
-                         ELSE pg_try_advisory_xact_lock_shared(v_presence) END;
-    WHEN 'pin' THEN
-        RETURN pg_try_advisory_lock(v_this) AND pg_try_advisory_lock(v_next)
-           AND pg_try_advisory_lock_shared(v_deadline) AND pg_try_advisory_lock_shared(v_presence);
-    WHEN 'share' THEN
-        v_locked := pg_try_advisory_xact_lock_shared(v_this);
-        IF v_locked THEN
-            -- If open_request is inserting the key's row in another session, this waits for that transaction to end,
-            -- just as an INSERT of the key would.
-            PERFORM pg_advisory_xact_lock_shared(v_presence);
-        END IF;
-    ELSE -- compare
-        IF NOT pg_try_advisory_xact_lock_shared(v_key, v_request) THEN
-            RETURN true;
-        END IF;
-        -- A marker lock shows which request the key's holder is running, and no session has the one for this request.
-        -- That does not prove that the holder is running a different request, because the holder takes and releases
-        -- its locks one by one. So report a mismatch (return false) only if pg_locks shows a marker lock for this key
-        -- and a different request. A wrongly reported mismatch would tell the client to pay under a new key.
-        RETURN NOT EXISTS (
-            SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
-             WHERE l.locktype = 'advisory' AND l.mode = 'ExclusiveLock' AND l.objsubid = 2
-               AND l.classid = v_key::oid AND l.objid <> v_request::oid AND d.datname = current_database());
-    END CASE;
-
-    IF p_action = 'unpin' THEN
-        PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
-    -- Usually no other session holds the presence lock. To check that without reading pg_locks, try to take the lock
-    -- exclusively. The same expression releases it again, so that a cancelled query cannot leave it held.
-    ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
-        -- Another session may be using the key. Every such session has the key's presence lock, so look for that lock
-        -- in pg_locks. Return false (the key is busy) in either of these situations:
-        --   - The other session is running a request, and its lease has not expired. Such a session also has a
-        --     deadline lock, whose ID says when the lease ends.
-        --   - The other session has no deadline lock, which means that it is only writing the key's row, and p_action
-        --     is 'take'. The caller of 'take' (enter_request) would not see the uncommitted row.
-        v_now := floor(date_part('epoch', clock_timestamp()) * 100)::bigint;
-        v_locked := NOT EXISTS (
-            SELECT FROM pg_locks AS l JOIN pg_database AS d ON d.oid = l.database
-             WHERE l.locktype = 'advisory' AND l.objsubid = 1 AND l.granted AND l.pid IS DISTINCT FROM pg_backend_pid() AND d.datname = current_database()
-             GROUP BY l.pid
-            HAVING bool_or(((l.classid::bigint << 32) | l.objid::bigint) = v_presence)
-               AND coalesce(bool_or(((l.objid::bigint - v_now) & c_half) < c_half / 2) FILTER (WHERE l.classid = v_key::oid), p_action = 'take'));
-    END IF;
-    -- Take the marker lock last, and succeed even if it is unavailable. Without it, a different request with the same
-    -- key merely gets conflict instead of mismatch.
-    RETURN CASE WHEN v_locked AND p_action <> 'share' THEN pg_try_advisory_xact_lock(v_key, v_request) IS NOT NULL ELSE v_locked END;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, timestamptz, text) IS
-'Internal: take locks the key for this transaction, and share keeps it from being taken. pin and unpin move the lock to the
-session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
-
--- Makes a dry run of a claim: it calls claim_key and rolls back the writes. The rollback also releases the lock on
--- the key's row. If the handler's transaction kept that lock, a handler that hangs would block the key forever.
--- Locks: the same as guard.claim, but they are released before this function returns.
-CREATE OR REPLACE FUNCTION guard.preview_claim(
-    p_scope         text,
-    p_key           text,
-    p_request_path  text,
-    p_request_hash  bytea,
-    p_previous_hash bytea,
-    p_lease         interval,
-    p_ttl           interval,
-    p_schema        text
-)
-RETURNS guard.result
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_claim guard.result;
-BEGIN
-    v_claim := guard.claim_key(
-        p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
-        p_previous_hash => p_previous_hash, p_retry => 'transactional',
-        p_lease => least(p_lease, p_ttl), p_ttl => p_ttl, p_schema => p_schema);
-    RAISE EXCEPTION 'undo the claim' USING ERRCODE = 'IK019';
-EXCEPTION
-    WHEN SQLSTATE 'IK019' THEN
-        RETURN v_claim;
-    WHEN serialization_failure THEN
-        -- Another attempt changed the key after this transaction's snapshot. The client's retry will see its result.
-        v_claim.outcome := 'conflict';
-        v_claim.recovered := false;
-        RETURN v_claim;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text) IS
-'Internal: returns what claim_key would decide for a transactional route, and leaves the key unchanged.';
-
--- Checks a ticket from enter_request, and returns the time at which it was issued. A ticket is these bytes, in hex:
---   - The claim token: 8 bytes for that time, in microseconds since 1970, and 8 random bytes.
---   - Optionally, a zero byte and the name of the application's schema. Later calls cannot look the schema up
---     themselves, because the connection or its search_path may have changed.
-CREATE OR REPLACE FUNCTION guard.read_ticket(
-    p_ticket text
-)
-RETURNS timestamptz
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    IF (p_ticket ~ '^00[0-9a-f]{30}(00([0-9a-f]{2})*){0,1}$') IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_ticket must be the ticket that enter_request returned' USING ERRCODE = 'IK017';
-    END IF;
-    RETURN to_timestamp(('x' || left(p_ticket, 16))::bit(64)::bigint / 1000000::double precision);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.read_ticket(text) IS
-'Internal: returns the time at which a ticket was issued. Raises IK017.';
-
 -- A key with a note needs no record, because its reconciler still examines it.
 -- Locks: the caller has locked the key's row.
 CREATE OR REPLACE FUNCTION guard.record_dropped_doubt(p_scope text, p_key text, p_reason text)
@@ -5804,59 +5715,6 @@ $function$;
 
 COMMENT ON FUNCTION guard.record_dropped_doubt(text, text, text) IS
 'Internal: keeps a trace of an unfinished attempt that its key will no longer show.';
-
--- Decides a request's outcome when another session holds the advisory locks on its key (see lock_key). The request is
--- not always refused, because the other session might just be replaying a stored response. If the key has an unexpired
--- row, that row determines the outcome: replay, conflict or mismatch.
--- Locks: the same as lock_key.
-CREATE OR REPLACE FUNCTION guard.refuse_locked_key(
-    p_scope         text,
-    p_key           text,
-    p_target        text,
-    p_request_hash  bytea,
-    p_previous_hash bytea
-)
-RETURNS guard.result
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_now    timestamptz := clock_timestamp();
-    v_row    guard.idempotency_keys;
-    v_same   boolean;
-    v_live   boolean;
-    v_result guard.result;
-BEGIN
-    -- First ask whether the session that holds the locks is running the same request, and then read the key's row. In
-    -- this order, the read finds the row even if that session commits and releases its locks between the two steps.
-    v_same := guard.lock_key(p_scope, p_key, p_target, p_request_hash, 1, v_now, 'compare');
-    SELECT * INTO v_row
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND k.key = p_key;
-    v_live := v_row.expires_at > v_now OR v_row.note IS NOT NULL;
-    IF v_live THEN
-        v_same := v_row.request_path = guard.request_path(p_target) AND v_row.request_hash IN (p_request_hash, p_previous_hash);
-    END IF;
-    v_result.outcome := CASE WHEN v_same THEN 'conflict' ELSE 'mismatch' END;
-    v_result.recovered := false;
-    IF v_same AND v_live AND v_row.completed_at IS NOT NULL THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
-            PERFORM pg_logical_emit_message(true, 'payonce', '');
-        END IF;
-        v_result.outcome := 'replay';
-        v_result.response_status := v_row.response_status;
-        v_result.response_headers := v_row.response_headers;
-        v_result.response_body := v_row.response_body;
-    END IF;
-    RETURN v_result;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.refuse_locked_key(text, text, text, bytea, bytea) IS
-'Internal: returns replay, conflict or mismatch for a key that lock_key could not lock.';
 
 -- Returns the value that the key's row stores for a request's method, path and
 -- query. A long value is replaced by its hash.
@@ -6030,6 +5888,144 @@ $function$;
 COMMENT ON FUNCTION guard.undo_claim(text, text, bytea, interval) IS
 'Internal: the rules of cancel_request and unclaim.';
 
+-- A procedure that commits can neither be SECURITY DEFINER nor set its search_path, so this one qualifies every name.
+-- Its results are INOUT parameters with defaults, because CALL would need a placeholder for each OUT parameter.
+CREATE OR REPLACE PROCEDURE guard.start(
+    p_scope              text,
+    p_idempotency_key    text,
+    p_target             text,
+    p_request            text,
+    p_attempt            uuid,
+    p_note               text DEFAULT NULL,
+    p_recovers           boolean DEFAULT false,
+    p_lease_seconds      double precision DEFAULT 60,
+    p_ttl_seconds        double precision DEFAULT 86400,
+    INOUT ticket         text DEFAULT NULL,
+    INOUT downstream_key text DEFAULT NULL,
+    INOUT check_first    boolean DEFAULT NULL,
+    INOUT status         int DEFAULT NULL,
+    INOUT headers        text DEFAULT NULL,
+    INOUT body           text DEFAULT NULL
+)
+LANGUAGE plpgsql
+SECURITY INVOKER
+AS $procedure$
+BEGIN
+    -- This block only improves an error message. Its COMMIT always fails, but with this text only if the caller has a
+    -- transaction. On a server with another language, the next COMMIT refuses that caller.
+    BEGIN
+        PERFORM 'pragma:disable:check'; -- plpgsql_check reports that failure
+        COMMIT;
+    EXCEPTION
+        WHEN invalid_transaction_termination THEN
+            IF SQLERRM OPERATOR(pg_catalog.=) 'invalid transaction termination' THEN
+                RAISE EXCEPTION 'call guard.start in autocommit mode: its claim must commit before the work begins'
+                    USING ERRCODE = '2D000';
+            END IF;
+    END;
+    -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
+    COMMIT;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    SELECT * INTO ticket, downstream_key, check_first, status, headers, body
+      FROM guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note, p_recovers,
+                                      p_lease_seconds, p_ttl_seconds);
+    COMMIT;
+END;
+$procedure$;
+
+COMMENT ON PROCEDURE guard.start IS
+'Claims the key of a request, and commits. CALL it in autocommit mode. If ticket is null, send status, headers (a JSON
+object) and body: they are a replay or a refusal. Otherwise do the work, and pass ticket to finish.
+p_scope identifies the caller. p_idempotency_key is the header as it arrived. p_target is the method, path and query, and
+p_request is the body; a retry must repeat both. p_attempt is a new UUID for each call, so that no cache can answer it.
+p_note and p_recovers are those of open_request_with_note, and so are the results downstream_key and check_first.
+Raises 2D000 inside a transaction, and IK001, IK003 to IK006, IK017 and IK020 for invalid arguments.';
+
+-- Locks: the same as open_request_with_note.
+CREATE OR REPLACE FUNCTION guard.start_in_transaction(
+    p_scope            text,
+    p_idempotency_key  text,
+    p_target           text,
+    p_request          text,
+    p_attempt          uuid,
+    p_note             text DEFAULT NULL,
+    p_recovers         boolean DEFAULT false,
+    p_lease_seconds    double precision DEFAULT 60,
+    p_ttl_seconds      double precision DEFAULT 86400,
+    p_schema           text DEFAULT coalesce(pg_catalog.current_schema()::text, ''),
+    OUT ticket         text,
+    OUT downstream_key text,
+    OUT check_first    boolean,
+    OUT status         int,
+    OUT headers        text,
+    OUT body           text
+)
+LANGUAGE plpgsql
+VOLATILE
+SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $function$
+DECLARE
+    v_key     text := CASE WHEN strpos(p_idempotency_key, ',') > 0 THEN guard.resolve_key(p_scope, p_idempotency_key)
+                           ELSE guard.parse_key(p_idempotency_key) END;
+    v_hash    bytea := sha256(convert_to(coalesce(p_request, ''), 'UTF8'));
+    v_outcome text := CASE WHEN p_idempotency_key IS NULL THEN 'key_missing'
+                           WHEN v_key IS NULL THEN 'key_invalid'
+                           WHEN coalesce(p_scope, '') = '' THEN 'scope_missing' END;
+    v_claim   record;
+    v_stored  bytea;
+BEGIN
+    IF p_attempt IS NULL THEN
+        RAISE EXCEPTION 'p_attempt must be a new UUID for each call' USING ERRCODE = 'IK017';
+    ELSIF coalesce(p_target, '') = '' THEN
+        RAISE EXCEPTION 'p_target must be the method and path, such as POST /charges' USING ERRCODE = 'IK003';
+    -- JavaScript and PHP write these texts for any parsed body, so all requests would count as the same one.
+    ELSIF p_request = 'Array' OR p_request LIKE '[object %]' THEN
+        RAISE EXCEPTION 'p_request must be the text of the body, but it is the placeholder for an object'
+            USING ERRCODE = 'IK004', HINT = 'Pass the raw body, or encode the parsed body as JSON.';
+    ELSIF (p_lease_seconds BETWEEN 0.001 AND 86400) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_lease_seconds must be 0.001 to 86400' USING ERRCODE = 'IK005';
+    ELSIF (p_ttl_seconds BETWEEN p_lease_seconds AND 315360000) IS NOT TRUE THEN
+        RAISE EXCEPTION 'p_ttl_seconds must be at least the lease and at most 3650 days' USING ERRCODE = 'IK006';
+    END IF;
+    p_recovers := p_recovers IS TRUE;
+    IF v_outcome IS NULL THEN
+        BEGIN
+            SELECT * INTO v_claim
+              FROM guard.open_request_with_note(
+                       p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers,
+                       p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
+                       p_note => p_note);
+            v_outcome := CASE WHEN v_claim.outcome = 'mismatch' AND v_claim.in_doubt THEN 'mismatch_in_doubt'
+                              ELSE v_claim.outcome END;
+        EXCEPTION
+            WHEN lock_not_available OR SQLSTATE 'IK010' THEN
+                v_outcome := 'conflict';
+        END;
+    END IF;
+
+    IF v_outcome = 'claimed' THEN
+        downstream_key := v_claim.downstream_key;
+        check_first := v_claim.check_first;
+        ticket := jsonb_build_object(
+            'scope', p_scope, 'key', v_key, 'fence', v_claim.fence, 'recovered', v_claim.recovered, 'target', p_target,
+            'hash', encode(v_hash, 'hex'), 'recovers', p_recovers, 'lease', p_lease_seconds, 'ttl', p_ttl_seconds,
+            'schema', p_schema, 'deadline', clock_timestamp() + make_interval(secs => 10 * p_lease_seconds))::text;
+        RETURN;
+    ELSIF v_outcome = 'replay' THEN
+        status := v_claim.status;
+        headers := v_claim.headers;
+        v_stored := v_claim.body;
+    END IF;
+    SELECT * INTO status, headers, body FROM guard.build_response(v_outcome, status, headers, v_stored);
+END;
+$function$;
+
+COMMENT ON FUNCTION guard.start_in_transaction IS
+'The same as start, as a function that does not commit. Use it only if all the work is in this transaction, because a
+rollback forgets the key. A concurrent duplicate waits for 250 ms, and then gets a 409 response. On Citus, it waits
+until this transaction ends.';
+
 -- Runs after this version's functions are created, in the same transaction. It changes only the objects in its own
 -- lists, which are generated from the source files.
 DO $do$
@@ -6052,6 +6048,7 @@ DECLARE
         'guard.claim(text, text, text, bytea, interval, interval)',
         'guard.claim_key(text, text, text, bytea, interval, interval, text, bytea, bytea, text, jsonb)',
         'guard.claim_ticket(text, text, text, text, bytea, bytea, double precision, double precision)',
+        'guard.classify_key(record, text, bytea, bytea, timestamptz, timestamptz)',
         'guard.classify_result(text, int, boolean)',
         'guard.close_request(text, text, text, boolean, text, bytea, int, text, bytea, text, text, boolean, boolean, double precision, text)',
         'guard.close_requests(text[], text[], text[], int[], text[], bytea[])',

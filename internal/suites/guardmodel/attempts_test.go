@@ -17,7 +17,6 @@ func TestAttempts(t *testing.T) {
 			{"open_request_with_note", "IF '' NOT IN", "IF false AND '' NOT IN"},
 			{"close_request", "IF (p_result = 'by_status'", "IF false AND (p_result = 'by_status'"},
 			{"enter_request", "IF v_locked AND", "IF false AND"},
-			{"store_request", "IF (p_result = 'by_status'", "IF false AND (p_result = 'by_status'"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -20,7 +20,7 @@ func listLifecycleBugs() []seededBug {
 		{"a takeover ignores renewals", "find_renewal", "IF p_fence IS NULL", "IF true", by},
 		{"a renewal outlives abandon", "claim_key", "nullif(v_row.fence, v_row.abandoned_fence)", "v_row.fence", by},
 		{"a takeover does not double the lease", "take_over", "least(2 *", "least(1 *", by},
-		{"a key with a note expires", "claim_key", "v_now AND v_row.note IS NULL", "v_now", by},
+		{"a key with a note expires", "classify_key", "p_now AND v_row.note IS NULL", "p_now", by},
 		{"a key with a note is retried without recovers", "take_over", "p_retry = 'recovers' AND", "", by},
 		{"a retry's deadline may exceed 23 hours", "take_over", "v_now + 10 * p_lease <=", "v_now <=", by},
 		{"a status releases a key with a note", "end_request", "OR p_result = 'no_effect'", "OR v_meaning = 'no_effect'", by},

@@ -39,11 +39,11 @@ var (
 
 // Pieces of SQL that several seeded bugs replace.
 const (
-	holderCheck   = "AND k.fence = p_fence\n           AND k.completed_at IS NULL"
-	leaseRuns     = "v_until > v_now"
-	requestEquals = "v_row.request_hash IN (p_request_hash, p_previous_hash) AND v_row.request_path = p_request_path"
-	newFence      = "(date_part('epoch', v_now) * 1000000)::bigint"
-	unchangedRow  = `AND k.fence = v_row.fence
+	holderCheck  = "AND k.fence = p_fence\n           AND k.completed_at IS NULL"
+	leaseRuns    = "v_until > p_now"
+	pathEquals   = "AND v_row.request_path = p_request_path"
+	newFence     = "(date_part('epoch', v_now) * 1000000)::bigint"
+	unchangedRow = `AND k.fence = v_row.fence
                    AND k.lease_until = v_row.lease_until
                    AND k.expires_at = v_row.expires_at
                    AND (k.completed_at IS NULL) = (v_row.completed_at IS NULL)`
@@ -63,11 +63,11 @@ func seededBugs() []seededBug {
 			"complete does not check the fence above READ COMMITTED", "holder_row",
 			"WHERE k.fence = p_fence\n       AND ", "WHERE ", bySchedule,
 		},
-		{"claim: lease_until > now became >=", "claim_key", leaseRuns, "v_until >= v_now", bySchedule},
-		{"claim: lease_until > now became <", "claim_key", leaseRuns, "v_until < v_now", byAll},
+		{"claim: lease_until > now became >=", "classify_key", leaseRuns, "v_until >= p_now", bySchedule},
+		{"claim: lease_until > now became <", "classify_key", leaseRuns, "v_until < p_now", byAll},
 		{
-			"claim: expires_at <= now became <", "claim_key",
-			"v_row.expires_at <= v_now", "v_row.expires_at < v_now", bySchedule,
+			"claim: expires_at <= now became <", "classify_key",
+			"v_row.expires_at <= p_now", "v_row.expires_at < p_now", bySchedule,
 		},
 		{
 			"claim inserts first and does not look again", "claim_key", whetherInserted,
@@ -79,32 +79,31 @@ func seededBugs() []seededBug {
 			unchangedRow, "AND k.fence = v_row.fence", byRace,
 		},
 		{
-			"claim takes over a running claim past its life", "claim_key",
-			"v_expired AND v_until <= v_now", "v_expired", byAll,
+			"claim takes over a running claim past its life", "classify_key",
+			"AND NOT v_held THEN", "THEN", byAll,
 		},
 		{
 			"claim forgets that work past its life is in doubt", "take_over",
 			"v_result.recovered := v_row.completed_at IS NULL", "v_result.recovered := NOT p_expired", byAll,
 		},
 		{
-			"claim looks at conflict before mismatch", "claim_key",
-			"IF v_same AND", "IF (v_same OR v_row.completed_at IS NULL AND v_row.lease_until > v_now) AND", byAll,
+			"claim looks at conflict before mismatch", "classify_key",
+			"v_same IS NOT TRUE THEN", "v_same IS NOT TRUE AND NOT v_held THEN", byAll,
 		},
-		{"claim does not compare the path", "claim_key", requestEquals, "v_row.request_hash = p_request_hash", byAll},
+		{"claim does not compare the path", "classify_key", pathEquals, "", byAll},
 		{"the fence starts at 1 after a release", "claim_key", newFence, "1", byAll},
 		{"a takeover keeps the fence", "take_over", "fence = k.fence + 1", "fence = k.fence", byAll},
 		{"complete_request ignores the fence", "complete_request", "AND k.fence = p_fence", "", bySchedule},
 		{"close_requests ignores the fence", "close_requests", "AND o.fence = m.fence", "", byRace},
 		{"close_requests overwrites a response", "close_requests", "AND o.completed_at IS NULL", "", bySchedule},
 		{"open_requests claims a duplicate twice", "open_requests", "array_remove(v_inserted, v_name)", "v_inserted", byRace},
-		{"open_requests replays an expired key", "open_requests", "ELSE v_row.expires_at END", "ELSE 'infinity' END", bySchedule},
+		{"open_requests replays an expired key", "open_requests", "v_now := clock_timestamp();", "v_now := 'epoch';", bySchedule},
 		{"open_request replays an expired key", "open_request_with_note", "AND v_row.expires_at > v_now", "", byTable},
 		{"open_request ignores the lock of enter_request", "open_request_with_note", "CASE WHEN p_transactional THEN", "CASE WHEN false THEN", byTable},
 		{"close_request stores a 307 as a success", "close_request", "BETWEEN 200 AND 306", "BETWEEN 200 AND 307", byTable},
-		{"enter_request replays an expired key", "enter_request", "AND v_row.expires_at > v_now", "", byTable},
-		{"enter_request replays another path's response", "enter_request", "AND v_row.request_path = p_target", "", byTable},
-		{"refuse_locked_key ignores the path", "refuse_locked_key", "v_row.request_path = guard.request_path(p_target) AND ", "", byTable},
-		{"store_request stores a 500 as a success", "store_request", "BETWEEN 200 AND 299", "BETWEEN 200 AND 599", byTable},
+		{"enter_request replays an expired key", "enter_request", "p_previous_hash, v_now,", "p_previous_hash, 'epoch',", byTable},
+		{"enter_request replays another path's response", "enter_request", "v_row, p_target,", "v_row, v_row.request_path,", byTable},
+		{"refuse_locked_key ignores the path", "refuse_locked_key", "guard.request_path(p_target)", "v_row.request_path", byTable},
 		{"release ignores the fence", "release", holderCheck, "AND k.completed_at IS NULL", byAll},
 		{"abandon ignores the fence", "abandon", holderCheck, "AND k.completed_at IS NULL", byAll},
 		{"extend ignores the fence", "hold", "AND k.fence = p_fence\n", "\n", byAll},

@@ -58,24 +58,18 @@ BEGIN
             headers := '{}';
             recovered := false;
             downstream_key := guard.downstream_key(p_scope, p_key, p_target, p_request_hash);
-        ELSIF v_row.completed_at IS NOT NULL AND v_row.expires_at > v_now
-            AND v_row.request_hash = p_request_hash AND v_row.request_path = p_target AND (v_row.app_schema <> p_schema) IS NOT TRUE
-        THEN
-            outcome := 'replay';
-            status := v_row.response_status;
-            headers := coalesce(v_row.response_headers::text, '{}');
-            body := v_row.response_body;
-            recovered := false;
+        ELSE
+            v_claim := guard.classify_key(v_row, p_target, p_request_hash, p_previous_hash, v_now, NULL);
         END IF;
     END IF;
 
     IF outcome IS NULL THEN
         v_path := guard.request_path(p_target);
-        IF v_locked THEN
+        IF NOT v_locked THEN
+            v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
+        ELSIF v_claim.outcome IS DISTINCT FROM 'replay' THEN
             v_claim := guard.preview_claim(p_scope, p_key, v_path, p_request_hash, p_previous_hash,
                                            make_interval(secs => p_lease_seconds), make_interval(secs => p_ttl_seconds), p_schema);
-        ELSE
-            v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
         END IF;
         v_claim := guard.check_replay(p_scope, p_key, p_schema, v_claim);
         outcome := v_claim.outcome;

@@ -20,7 +20,6 @@ DECLARE
     v_now    timestamptz := clock_timestamp();
     v_row    guard.idempotency_keys;
     v_same   boolean;
-    v_live   boolean;
     v_result guard.result;
 BEGIN
     -- First ask whether the session that holds the locks is running the same request, and then read the key's row. In
@@ -29,20 +28,19 @@ BEGIN
     SELECT * INTO v_row
       FROM guard.idempotency_keys AS k
      WHERE k.scope = p_scope AND k.key = p_key;
-    v_live := v_row.expires_at > v_now OR v_row.note IS NOT NULL;
-    IF v_live THEN
-        v_same := v_row.request_path = guard.request_path(p_target) AND v_row.request_hash IN (p_request_hash, p_previous_hash);
+    IF FOUND THEN
+        v_result := guard.classify_key(
+            v_row, guard.request_path(p_target), p_request_hash, p_previous_hash, v_now, NULL);
     END IF;
-    v_result.outcome := CASE WHEN v_same THEN 'conflict' ELSE 'mismatch' END;
-    v_result.recovered := false;
-    IF v_same AND v_live AND v_row.completed_at IS NOT NULL THEN
+    IF v_result.outcome = 'replay' THEN
         IF current_setting('synchronous_standby_names') <> '' THEN -- see claim_key
             PERFORM pg_logical_emit_message(true, 'payonce', '');
         END IF;
-        v_result.outcome := 'replay';
-        v_result.response_status := v_row.response_status;
-        v_result.response_headers := v_row.response_headers;
-        v_result.response_body := v_row.response_body;
+    ELSE
+        v_result.outcome := CASE WHEN v_result.outcome IN ('conflict', 'lapsed') THEN 'conflict'
+                                 WHEN v_result.outcome = 'mismatch' THEN 'mismatch'
+                                 WHEN v_same THEN 'conflict' ELSE 'mismatch' END;
+        v_result.recovered := false;
     END IF;
     RETURN v_result;
 END;

@@ -29,35 +29,10 @@ SET lock_timeout = '2s'
 AS $function$
 DECLARE
     v_now     timestamptz := clock_timestamp();
-    v_headers jsonb := p_headers::jsonb;
     v_schema  text := CASE WHEN octet_length(p_ticket) > 32 THEN convert_from(decode(substr(p_ticket, 35), 'hex'), 'UTF8') END;
     v_token   bytea;
     v_claim   guard.result;
 BEGIN
-    -- A fast path for a successful response to a new key. If two attempts get here, the primary key lets only
-    -- one of them insert its row.
-    IF (p_result = 'by_status' AND p_status BETWEEN 200 AND 299 OR p_result = 'success' AND p_status BETWEEN 100 AND 599)
-        AND p_transaction IN ('committing', 'open') AND p_body IS NOT NULL AND jsonb_typeof(v_headers) = 'object' AND octet_length(p_ticket) >= 32
-        AND '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope) <= 255 AND octet_length(p_key) <= 255
-        AND octet_length(p_target) <= 2048 AND octet_length(p_request_hash) = 32
-        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
-    THEN
-        INSERT INTO guard.idempotency_keys AS k (
-            scope, key, request_path, request_hash, fence, response_status, response_headers, response_body,
-            locked_at, lease_until, completed_at, created_at, expires_at, claim_token, app_schema)
-        VALUES (
-            p_scope, p_key, p_target, p_request_hash, (date_part('epoch', v_now) * 1000000)::bigint, p_status, v_headers, p_body,
-            v_now, v_now, v_now, v_now, v_now + make_interval(secs => p_ttl_seconds), decode(left(p_ticket, 32), 'hex'),
-            v_schema)
-        ON CONFLICT (scope, key) DO NOTHING;
-        IF FOUND THEN
-            outcome := 'completed';
-            status := 0;
-            headers := '{}';
-            RETURN;
-        END IF;
-    END IF;
-
     IF guard.classify_result(p_result, p_status, p_store_408) = 'failure'
         AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, v_now, 'share')
     THEN

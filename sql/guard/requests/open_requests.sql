@@ -31,6 +31,7 @@ DECLARE
     v_elapsed  double precision;
     v_lost     double precision;
     v_row      guard.idempotency_keys;
+    v_known    guard.result;
 BEGIN
     -- The loop below indexes the arrays, so they must all run from 1 to the same length.
     IF (array_lower(p_keys, 1) = 1 AND array_ndims(p_keys) = 1 AND array_dims(p_keys) = ALL (ARRAY[
@@ -105,16 +106,11 @@ BEGIN
             CONTINUE WHEN (CASE WHEN v_row.completed_at IS NULL THEN v_row.lease_until ELSE v_row.expires_at END > v_now) IS NOT TRUE;
             fence := '0';
             check_first := false;
-            IF v_row.request_hash <> p_request_hashes[member] OR v_row.request_path <> p_targets[member] THEN
-                outcome := 'mismatch';
-            ELSIF v_row.completed_at IS NULL THEN
-                outcome := 'conflict';
-            ELSE
-                outcome := 'replay';
-                status := v_row.response_status;
-                headers := v_row.response_headers::text;
-                body := v_row.response_body;
-            END IF;
+            v_known := guard.classify_key(v_row, p_targets[member], p_request_hashes[member], NULL, v_now, NULL);
+            outcome := v_known.outcome;
+            status := coalesce(v_known.response_status, 0);
+            headers := coalesce(v_known.response_headers::text, '{}');
+            body := v_known.response_body;
         END IF;
         RETURN NEXT;
     END LOOP;

@@ -30,9 +30,6 @@ AS $function$
 DECLARE
     v_row      guard.idempotency_keys;
     v_now      timestamptz;
-    v_expired  boolean;
-    v_same     boolean;
-    v_until    timestamptz;
     v_fence    bigint;
     v_result   guard.result;
     v_due      timestamptz;
@@ -56,35 +53,17 @@ BEGIN
              WHERE k.scope = p_scope AND k.key = p_key;
 
             IF FOUND THEN
-                v_same := v_row.request_hash IN (p_request_hash, p_previous_hash) AND v_row.request_path = p_request_path;
-                v_expired := v_row.expires_at <= v_now AND v_row.note IS NULL;
-                IF v_row.completed_at IS NULL THEN
-                    v_until := v_row.lease_until;
-                    IF v_until <= v_now AND (v_same OR v_expired) THEN
-                        v_until := greatest(v_until, guard.find_renewal(p_scope, p_key, nullif(v_row.fence, v_row.abandoned_fence)));
-                    END IF;
-                    v_expired := v_expired AND v_until <= v_now;
-                END IF;
-                IF v_same AND NOT v_expired THEN
-                    IF v_row.completed_at IS NOT NULL THEN
-                        v_result.outcome := 'replay';
-                        v_result.response_status := v_row.response_status;
-                        v_result.response_headers := v_row.response_headers;
-                        v_result.response_body := v_row.response_body;
-                    ELSIF v_until > v_now THEN
-                        v_result.outcome := 'conflict';
-                        v_result.retry_after_ms := guard.retry_after_ms(v_until - v_now);
-                    END IF;
-                END IF;
-                IF v_result.outcome IS NULL THEN
+                v_result := guard.classify_key(v_row, p_request_path, p_request_hash, p_previous_hash, v_now, NULL);
+                IF v_result.outcome NOT IN ('replay', 'conflict') THEN
                     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
                                               p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
-                    IF v_same IS NOT TRUE AND NOT v_expired THEN
-                        v_result.outcome := 'mismatch';
+                    IF v_result.outcome <> 'mismatch' AND v_row.completed_at IS NULL THEN
+                        v_result := guard.classify_key(
+                            v_row, p_request_path, p_request_hash, p_previous_hash, v_now,
+                            guard.find_renewal(p_scope, p_key, nullif(v_row.fence, v_row.abandoned_fence)));
                     END IF;
                 END IF;
-                IF v_result.outcome IS NOT NULL THEN
-                    v_result.recovered := false;
+                IF v_result.outcome IN ('replay', 'conflict', 'mismatch') THEN
                     IF current_setting('synchronous_standby_names') <> '' THEN
                         PERFORM pg_logical_emit_message(true, 'payonce', '');
                     END IF;
@@ -105,7 +84,7 @@ BEGIN
                 RETURN guard.take_over(
                     p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
                     p_lease => p_lease, p_ttl => p_ttl, p_retry => p_retry, p_token => p_token, p_schema => p_schema,
-                    p_note => p_note, p_same => v_same IS TRUE, p_expired => v_expired);
+                    p_note => p_note, p_same => v_result.outcome <> 'vacant', p_expired => v_result.outcome <> 'lapsed');
             END IF;
         END IF;
 

@@ -1,6 +1,5 @@
 -- Decides what happens to a key after its handler has run: the response is stored, the key is released, or the key is
--- left in doubt. complete_request and store_request store a success in their own fast paths, and use this function for
--- everything else.
+-- left in doubt. complete_request stores a success in its own fast path, and uses this function for everything else.
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.end_request(
     p_scope        text,
@@ -26,11 +25,16 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_meaning text := guard.classify_result(p_result, p_status, p_store_408);
-    v_final   boolean := v_meaning IN ('success', 'failure');
-    v_held    boolean := false;
-    v_row     guard.idempotency_keys;
-    v_result  guard.result;
+    v_meaning   text := guard.classify_result(p_result, p_status, p_store_408);
+    v_final     boolean := v_meaning IN ('success', 'failure');
+    v_held      boolean := false;
+    -- The response to store, and whether the claim that stores it followed an unfinished attempt.
+    v_status    int := p_status;
+    v_headers   jsonb := p_headers;
+    v_body      bytea := p_body;
+    v_recovered boolean := p_recovered;
+    v_row       guard.idempotency_keys;
+    v_result    guard.result;
 BEGIN
     IF (p_transaction IN ('none', 'open', 'ended')) IS NOT TRUE THEN
         RAISE EXCEPTION 'p_transaction must be none, open, committing or ended' USING ERRCODE = 'IK016';
@@ -47,33 +51,33 @@ BEGIN
     -- back, because its response would report rows that do not exist.
     IF v_final AND NOT (v_meaning = 'success' AND p_transaction = 'ended') THEN
         IF p_body IS NULL THEN
-            p_status := 409;
-            p_headers := jsonb_build_object('Content-Type', 'application/problem+json');
-            p_body := convert_to(jsonb_build_object(
+            v_status := 409;
+            v_headers := jsonb_build_object('Content-Type', 'application/problem+json');
+            v_body := convert_to(jsonb_build_object(
                 'type', 'https://github.com/payonce/payonce/blob/main/docs/problems.md#answer_not_stored',
                 'title', 'The work was done; its answer was too large to be stored',
                 'detail', 'Only the first caller received the response. Look up the result instead of retrying.',
-                'status', p_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
+                'status', v_status, 'code', 'answer_not_stored', 'retry', 'never')::text, 'UTF8');
         END IF;
         IF v_meaning = 'success' THEN
             PERFORM guard.drop_note(p_scope, p_key, p_fence);
         END IF;
         v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => p_fence,
-                                   p_status => p_status, p_headers => p_headers, p_body => p_body);
+                                   p_status => v_status, p_headers => v_headers, p_body => v_body);
         -- This attempt lost its claim, but its work is done. Claim the key again and store the response, unless another
         -- attempt is running or has finished.
         IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
             v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
                                     p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
             IF v_result.outcome = 'claimed' THEN
-                p_recovered := v_result.recovered;
+                v_recovered := v_result.recovered;
                 v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
-                                           p_status => p_status, p_headers => p_headers, p_body => p_body);
+                                           p_status => v_status, p_headers => v_headers, p_body => v_body);
             END IF;
         END IF;
         IF v_result.outcome = 'completed' THEN
             -- This attempt's failure proves nothing about the attempt before it.
-            IF p_recovered AND v_meaning = 'failure' THEN
+            IF v_recovered AND v_meaning = 'failure' THEN
                 PERFORM guard.record_dropped_doubt(p_scope, p_key, 'covered');
             END IF;
             v_result.response_body := NULL; -- the caller has it
