@@ -68,10 +68,20 @@ BEGIN
          WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.open_charge_id = p_movement_id AND o.fast_path
            AND o.amount = (p_evidence -> 'amount')::bigint AND o.currency = p_evidence ->> 'currency';
         IF FOUND THEN
-            UPDATE payments.movements AS m
-               SET status = 'succeeded', trade_no = v_trade_no, due_at = NULL, request_state = 'settled', debiting = false,
-                   failure_code = NULL, failure_message = NULL, saved_method = p_evidence ->> 'saved_method', updated_at = v_now
-             WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
+            -- Naming saved_method makes PostgreSQL compile the condition of the trigger late_data_is_erased, which
+            -- costs about as much as the update itself. Most charges save no method.
+            IF p_evidence ? 'saved_method' THEN
+                UPDATE payments.movements AS m
+                   SET status = 'succeeded', trade_no = v_trade_no, due_at = NULL, request_state = 'settled',
+                       debiting = false, failure_code = NULL, failure_message = NULL, updated_at = v_now,
+                       saved_method = p_evidence ->> 'saved_method'
+                 WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
+            ELSE
+                UPDATE payments.movements AS m
+                   SET status = 'succeeded', trade_no = v_trade_no, due_at = NULL, request_state = 'settled',
+                       debiting = false, failure_code = NULL, failure_message = NULL, updated_at = v_now
+                 WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
+            END IF;
             INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
             VALUES (p_merchant, p_order_id, p_movement_id, 'charge_succeeded', jsonb_build_object('trade_no', v_trade_no), v_now);
             INSERT INTO payments.outbox (merchant, order_id, kind, created_at, due_at)
