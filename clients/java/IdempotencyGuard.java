@@ -82,6 +82,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
@@ -3434,6 +3435,7 @@ public class IdempotencyGuard implements Filter {
         public int limit = 1000;
 
         private final Supplier<Transaction> transactions;
+        private final AtomicLong contradicted = new AtomicLong();
 
         /** Asks the provider about a key. It runs outside any transaction, and must never charge. */
         public interface LookUp<F> {
@@ -3445,15 +3447,8 @@ public class IdempotencyGuard implements Filter {
             Verdict decide(Connection tx, Doubt doubt, F found) throws Exception;
         }
 
-        /**
-         * The keys of one pass. An unpaid verdict that came too early counts as unknown. {@code contradicted} is the part
-         * of {@code unpaid} that contradicts a stored success or a paid verdict: check the look-up's identifier.
-         */
-        public record Counts(int paid, int unpaid, int unknown, int stale, int failed, int contradicted) {
-            public Counts(int paid, int unpaid, int unknown, int stale, int failed) {
-                this(paid, unpaid, unknown, stale, failed, 0);
-            }
-        }
+        /** The keys of one pass. An unpaid verdict that came too early counts as unknown. */
+        public record Counts(int paid, int unpaid, int unknown, int stale, int failed) { }
 
         /** Uses the application's pool. With the stand-in of {@link GuardTesting}, the pool may be null. */
         public Reconciler(DataSource pool) {
@@ -3485,10 +3480,17 @@ public class IdempotencyGuard implements Filter {
                 outcomes.add(reconcileKey(next, lookUp, settle));
             }
             Function<String, Integer> count = outcome -> Collections.frequency(outcomes, outcome);
-            int contradicted = count.apply("contradicted");
-            return new Counts(count.apply("paid"), count.apply("unpaid") + count.apply("closed") + contradicted,
+            return new Counts(count.apply("paid"), count.apply("unpaid") + count.apply("closed"),
                 count.apply("unknown") + count.apply("too_early"), count.apply("stale") + count.apply("other_schema"),
-                count.apply("failed"), contradicted);
+                count.apply("failed"));
+        }
+
+        /**
+         * Returns how many unpaid verdicts, in all passes so far, have contradicted a stored success or a paid verdict.
+         * If it grows, check the look-up's identifier.
+         */
+        public long countContradicted() {
+            return contradicted.get();
         }
 
         /**
@@ -3534,7 +3536,7 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
-        /** Returns the verdict's name or "contradicted" if it has committed, and otherwise why it has not. */
+        /** Returns the verdict's name if it has committed, and otherwise why it has not. */
         private <F> String settleKey(String scope, String key, String ticket, F found, Settle<F> settle) throws Exception {
             Transaction transaction = newTransaction();
             Connection tx = transaction == null ? null : transaction.begin(null);
@@ -3559,7 +3561,7 @@ public class IdempotencyGuard implements Filter {
                 String name = Values.describeKey(key, locked.text("downstream_key"));
                 if ("contradicted".equals(settled.text("remark"))) {
                     Guard.LOG.severe(Contract.CONTRADICTED_MESSAGE + ": " + name);
-                    return "contradicted";
+                    contradicted.incrementAndGet();
                 }
                 if ("job_unpaid".equals(settled.text("remark"))) {
                     Guard.LOG.warning(Contract.JOB_UNPAID_MESSAGE + ": " + name);

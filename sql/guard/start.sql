@@ -20,9 +20,11 @@ CREATE OR REPLACE PROCEDURE guard.start(
 LANGUAGE plpgsql
 SECURITY INVOKER
 AS $procedure$
+DECLARE
+    v_started pg_catalog.record;
 BEGIN
     -- This block only improves an error message. Its COMMIT always fails, but with this text only if the caller has a
-    -- transaction. On a server with another language, the next COMMIT refuses that caller.
+    -- transaction. On a server with another language, a later COMMIT refuses that caller.
     BEGIN
         PERFORM 'pragma:disable:check'; -- plpgsql_check reports that failure
         COMMIT;
@@ -34,11 +36,19 @@ BEGIN
             END IF;
     END;
     -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
-    COMMIT;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    SELECT * INTO ticket, downstream_key, check_first, status, headers, body
-      FROM guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note, p_recovers,
-                                      p_lease_seconds, p_ttl_seconds);
+    IF pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.<>) 'read committed' THEN
+        COMMIT;
+        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    END IF;
+    -- These assignments cost less than one SELECT INTO.
+    v_started := guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note,
+                                            p_recovers, p_lease_seconds, p_ttl_seconds);
+    ticket := v_started.ticket;
+    downstream_key := v_started.downstream_key;
+    check_first := v_started.check_first;
+    status := v_started.status;
+    headers := v_started.headers;
+    body := v_started.body;
     COMMIT;
 END;
 $procedure$;

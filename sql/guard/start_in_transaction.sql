@@ -29,7 +29,7 @@ DECLARE
     v_outcome text := CASE WHEN p_idempotency_key IS NULL THEN 'key_missing'
                            WHEN v_key IS NULL THEN 'key_invalid'
                            WHEN coalesce(p_scope, '') = '' THEN 'scope_missing' END;
-    v_claim   record;
+    v_claim   guard.opened_request;
     v_stored  bytea;
 BEGIN
     IF p_attempt IS NULL THEN
@@ -48,11 +48,10 @@ BEGIN
     p_recovers := p_recovers IS TRUE;
     IF v_outcome IS NULL THEN
         BEGIN
-            SELECT * INTO v_claim
-              FROM guard.open_request_with_note(
-                       p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers,
-                       p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
-                       p_note => p_note);
+            v_claim := guard.open_request_with_note(
+                p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers,
+                p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
+                p_note => p_note);
             v_outcome := CASE WHEN v_claim.outcome = 'mismatch' AND v_claim.in_doubt THEN 'mismatch_in_doubt'
                               ELSE v_claim.outcome END;
         EXCEPTION

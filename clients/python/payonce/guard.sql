@@ -751,7 +751,12 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     v_ticket  jsonb := guard.parse_ticket(p_ticket);
+    v_scope   text := v_ticket ->> 'scope';
+    v_key     text := v_ticket ->> 'key';
+    v_fence   bigint := (v_ticket ->> 'fence')::bigint;
+    v_headers jsonb;
     v_cookies jsonb;
+    v_outcome text;
     v_closed  record;
 BEGIN
     IF (p_status BETWEEN 100 AND 599) IS NOT TRUE THEN
@@ -760,38 +765,42 @@ BEGIN
     -- The work is already done, so accept every spelling of "nothing". PHP encodes an empty map as [].
     status := p_status;
     headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
+    v_headers := headers::jsonb;
     -- A package replays only strings, and many frameworks keep a header's value as a list or a number.
-    IF (CASE WHEN jsonb_typeof(headers::jsonb) = 'object'
-             THEN EXISTS (SELECT FROM jsonb_each(headers::jsonb) AS h WHERE jsonb_typeof(h.value) <> 'string') END)
-    THEN
+    IF NOT jsonb_path_query_array(v_headers, 'strict $.*.type()', '{}', true) <@ '["string"]' THEN
         -- Several cookies cannot share one header line (RFC 6265, section 3), so they stay a list.
         SELECT coalesce(jsonb_object_agg(h.key, j.joined) FILTER (WHERE NOT j.is_apart), '{}')::text,
                jsonb_object_agg(h.key, h.value) FILTER (WHERE j.is_apart)
           INTO headers, v_cookies
-          FROM jsonb_each(headers::jsonb) AS h,
+          FROM jsonb_each(v_headers) AS h,
                LATERAL (SELECT string_agg(e.value, ', '), lower(h.key) = 'set-cookie' AND count(e.value) > 1
                           FROM jsonb_array_elements_text('[]' || h.value) AS e) AS j (joined, is_apart)
          WHERE j.joined IS NOT NULL;
+        v_headers := headers::jsonb;
     END IF;
     body := coalesce(p_body, '');
     -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
     IF guard.classify_result(p_result, p_status, false) = 'success' THEN
-        IF NOT guard.hold(v_ticket ->> 'scope', v_ticket ->> 'key', (v_ticket ->> 'fence')::bigint) THEN
+        IF NOT guard.hold(v_scope, v_key, v_fence) THEN
             RAISE EXCEPTION 'this attempt no longer holds its key, so its transaction must not commit'
                 USING ERRCODE = 'IK019';
         END IF;
+        v_outcome := guard.complete_request(v_scope, v_key, v_fence, status, v_headers, convert_to(body, 'UTF8'));
     END IF;
-    SELECT * INTO v_closed
-      FROM guard.close_request(
-               v_ticket ->> 'scope', v_ticket ->> 'key', v_ticket ->> 'fence', (v_ticket ->> 'recovered')::boolean,
-               v_ticket ->> 'target', decode(v_ticket ->> 'hash', 'hex'), status, headers, convert_to(body, 'UTF8'),
-               p_result, p_recovers => (v_ticket ->> 'recovers')::boolean,
-               p_ttl_seconds => (v_ticket ->> 'ttl')::float8, p_schema => v_ticket ->> 'schema');
-    IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
-        SELECT * INTO status, headers, body
-          FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
-    ELSIF v_cookies IS NOT NULL THEN
-        headers := (headers::jsonb || v_cookies)::text;
+    IF v_outcome IS DISTINCT FROM 'completed' THEN
+        v_closed := guard.close_request(
+            v_scope, v_key, v_fence::text, (v_ticket ->> 'recovered')::boolean, v_ticket ->> 'target',
+            decode(v_ticket ->> 'hash', 'hex'), status, headers, convert_to(body, 'UTF8'), p_result,
+            p_recovers => (v_ticket ->> 'recovers')::boolean, p_ttl_seconds => (v_ticket ->> 'ttl')::float8,
+            p_schema => v_ticket ->> 'schema');
+        IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
+            SELECT * INTO status, headers, body
+              FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
+            RETURN;
+        END IF;
+    END IF;
+    IF v_cookies IS NOT NULL THEN
+        headers := (v_headers || v_cookies)::text;
     END IF;
 END;
 $function$;
@@ -4909,22 +4918,28 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_now    timestamptz := clock_timestamp();
-    v_fence  bigint;
-    v_row    record;
-    v_key    guard.idempotency_keys;
-    v_path   text;
-    v_note   jsonb;
-    v_claim  guard.result;
-    v_opened guard.opened_request;
+    v_now      timestamptz := clock_timestamp();
+    v_fence    bigint;
+    v_row      record;
+    v_key      guard.idempotency_keys;
+    v_path     text;
+    v_note     jsonb;
+    v_due      timestamptz;
+    v_deadline timestamptz;
+    v_claim    guard.result;
+    v_opened   guard.opened_request;
 BEGIN
-    -- Fast paths for a new key and for a replay, if the arguments are ordinary and there is no note. They give the same
-    -- result as claim_key. PL/pgSQL prepares each expression again in every transaction, so they use as few
-    -- expressions as possible.
+    -- Fast paths for a new key and for a replay, if the arguments are ordinary. They give the same result as claim_key.
+    -- PL/pgSQL prepares each expression again in every transaction, so they use as few expressions as possible.
     IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
-        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16 AND p_note IS NULL
+        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
+        IF p_note IS NOT NULL THEN
+            v_note := guard.read_note(p_note, 'p_note');
+            v_due := v_now + p_lease_seconds * interval '1 second';
+            v_deadline := v_now + 10 * (p_lease_seconds * interval '1 second');
+        END IF;
         -- Look the key up before inserting it, because the insert would wait for any transaction that is changing the
         -- key's row. Skip the lookup under SERIALIZABLE: it could cause serialization failures between requests with
         -- unrelated keys (see claim_key).
@@ -4949,10 +4964,11 @@ BEGIN
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
-                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
+                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at,
+                claim_token, app_schema, note, deadline, due_at)
             VALUES (
                 p_scope, p_key, p_target, p_request_hash, v_fence, v_now, v_now + p_lease_seconds * interval '1 second',
-                v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema)
+                v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema, v_note, v_deadline, v_due)
             ON CONFLICT (scope, key) DO NOTHING;
             IF FOUND THEN
                 IF clock_timestamp() - v_now > p_lease_seconds * interval '0.1 seconds' THEN -- see claim_key
@@ -4964,7 +4980,8 @@ BEGIN
                     overlay(overlay(
                         left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
                         PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text,
-                    CASE WHEN p_recovers THEN guard.is_recovering(make_interval(secs => p_ttl_seconds)) ELSE false END,
+                    CASE WHEN p_recovers OR p_note IS NOT NULL
+                         THEN guard.is_recovering(make_interval(secs => p_ttl_seconds)) ELSE false END,
                     v_fence / 1e6::float8, false)::guard.opened_request;
             END IF;
         END IF;
@@ -5910,9 +5927,11 @@ CREATE OR REPLACE PROCEDURE guard.start(
 LANGUAGE plpgsql
 SECURITY INVOKER
 AS $procedure$
+DECLARE
+    v_started pg_catalog.record;
 BEGIN
     -- This block only improves an error message. Its COMMIT always fails, but with this text only if the caller has a
-    -- transaction. On a server with another language, the next COMMIT refuses that caller.
+    -- transaction. On a server with another language, a later COMMIT refuses that caller.
     BEGIN
         PERFORM 'pragma:disable:check'; -- plpgsql_check reports that failure
         COMMIT;
@@ -5924,11 +5943,19 @@ BEGIN
             END IF;
     END;
     -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
-    COMMIT;
-    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    SELECT * INTO ticket, downstream_key, check_first, status, headers, body
-      FROM guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note, p_recovers,
-                                      p_lease_seconds, p_ttl_seconds);
+    IF pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.<>) 'read committed' THEN
+        COMMIT;
+        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    END IF;
+    -- These assignments cost less than one SELECT INTO.
+    v_started := guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note,
+                                            p_recovers, p_lease_seconds, p_ttl_seconds);
+    ticket := v_started.ticket;
+    downstream_key := v_started.downstream_key;
+    check_first := v_started.check_first;
+    status := v_started.status;
+    headers := v_started.headers;
+    body := v_started.body;
     COMMIT;
 END;
 $procedure$;
@@ -5972,7 +5999,7 @@ DECLARE
     v_outcome text := CASE WHEN p_idempotency_key IS NULL THEN 'key_missing'
                            WHEN v_key IS NULL THEN 'key_invalid'
                            WHEN coalesce(p_scope, '') = '' THEN 'scope_missing' END;
-    v_claim   record;
+    v_claim   guard.opened_request;
     v_stored  bytea;
 BEGIN
     IF p_attempt IS NULL THEN
@@ -5991,11 +6018,10 @@ BEGIN
     p_recovers := p_recovers IS TRUE;
     IF v_outcome IS NULL THEN
         BEGIN
-            SELECT * INTO v_claim
-              FROM guard.open_request_with_note(
-                       p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers,
-                       p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
-                       p_note => p_note);
+            v_claim := guard.open_request_with_note(
+                p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers,
+                p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
+                p_note => p_note);
             v_outcome := CASE WHEN v_claim.outcome = 'mismatch' AND v_claim.in_doubt THEN 'mismatch_in_doubt'
                               ELSE v_claim.outcome END;
         EXCEPTION

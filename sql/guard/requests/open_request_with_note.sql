@@ -24,22 +24,28 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
-    v_now    timestamptz := clock_timestamp();
-    v_fence  bigint;
-    v_row    record;
-    v_key    guard.idempotency_keys;
-    v_path   text;
-    v_note   jsonb;
-    v_claim  guard.result;
-    v_opened guard.opened_request;
+    v_now      timestamptz := clock_timestamp();
+    v_fence    bigint;
+    v_row      record;
+    v_key      guard.idempotency_keys;
+    v_path     text;
+    v_note     jsonb;
+    v_due      timestamptz;
+    v_deadline timestamptz;
+    v_claim    guard.result;
+    v_opened   guard.opened_request;
 BEGIN
-    -- Fast paths for a new key and for a replay, if the arguments are ordinary and there is no note. They give the same
-    -- result as claim_key. PL/pgSQL prepares each expression again in every transaction, so they use as few
-    -- expressions as possible.
+    -- Fast paths for a new key and for a replay, if the arguments are ordinary. They give the same result as claim_key.
+    -- PL/pgSQL prepares each expression again in every transaction, so they use as few expressions as possible.
     IF '' NOT IN (p_scope, p_key, p_target) AND octet_length(p_scope || p_key) <= 255 AND octet_length(p_target) <= 2048
-        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16 AND p_note IS NULL
+        AND octet_length(p_request_hash) = 32 AND coalesce(octet_length(p_token), 16) = 16
         AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 300000000
     THEN
+        IF p_note IS NOT NULL THEN
+            v_note := guard.read_note(p_note, 'p_note');
+            v_due := v_now + p_lease_seconds * interval '1 second';
+            v_deadline := v_now + 10 * (p_lease_seconds * interval '1 second');
+        END IF;
         -- Look the key up before inserting it, because the insert would wait for any transaction that is changing the
         -- key's row. Skip the lookup under SERIALIZABLE: it could cause serialization failures between requests with
         -- unrelated keys (see claim_key).
@@ -64,10 +70,11 @@ BEGIN
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
-                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at, claim_token, app_schema)
+                scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at,
+                claim_token, app_schema, note, deadline, due_at)
             VALUES (
                 p_scope, p_key, p_target, p_request_hash, v_fence, v_now, v_now + p_lease_seconds * interval '1 second',
-                v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema)
+                v_now, v_now + p_ttl_seconds * interval '1 second', p_token, p_schema, v_note, v_deadline, v_due)
             ON CONFLICT (scope, key) DO NOTHING;
             IF FOUND THEN
                 IF clock_timestamp() - v_now > p_lease_seconds * interval '0.1 seconds' THEN -- see claim_key
@@ -79,7 +86,8 @@ BEGIN
                     overlay(overlay(
                         left(encode(sha256(convert_to(ARRAY[p_scope, p_key, p_target]::text, 'UTF8') || p_request_hash), 'hex'), 32)
                         PLACING '8' FROM 13) PLACING '8' FROM 17)::uuid::text,
-                    CASE WHEN p_recovers THEN guard.is_recovering(make_interval(secs => p_ttl_seconds)) ELSE false END,
+                    CASE WHEN p_recovers OR p_note IS NOT NULL
+                         THEN guard.is_recovering(make_interval(secs => p_ttl_seconds)) ELSE false END,
                     v_fence / 1e6::float8, false)::guard.opened_request;
             END IF;
         END IF;
