@@ -1,7 +1,6 @@
 """A living handler keeps its key, and finished work is recorded, whatever happens to the pools."""
 
 import asyncio
-import uuid
 from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager
 from typing import Any
@@ -249,16 +248,3 @@ class PoolFaultTest(EngineCase):
 
         await self.expect("201 replay")
         self.assertEqual(self.body, b"true")
-
-    def test_only_a_direct_connection_gets_prepared_statements(self) -> None:
-        def count_prepared(claim: payonce.Claim) -> int:
-            return claim.tx.execute("SELECT FROM pg_prepared_statements WHERE statement ~ 'open_[r]equest'").rowcount
-
-        def run_jobs() -> list[int]:
-            with ConnectionPool(URL, min_size=1, open=True) as pool:
-                run, begin = self.guard.run_sync, pool.connection
-                return [run("shop", uuid.uuid4(), None, count_prepared, transaction=begin).value for _ in range(7)]
-
-        self.assertEqual(run_jobs(), [0, 0, 1, 1, 1, 1, 1])
-        with patch("psycopg.ConnectionInfo.backend_pid", 0):  # a pooler makes up the process ID
-            self.assertEqual(run_jobs(), [0] * 7)

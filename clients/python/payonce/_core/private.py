@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 from functools import cache
 from importlib import import_module
 from types import SimpleNamespace
-from typing import Any
+from typing import Any, NamedTuple
 
 from .errors import SetupError
 
@@ -72,6 +72,34 @@ def create_engine_connection(engine: Any) -> Any:
 def is_from_psycopg_pool(connection: Any) -> bool:
     """Reports whether a connection belongs to a psycopg pool, which only its private _pool shows."""
     return getattr(connection, "_pool", None) is not None
+
+
+class PsycopgInternals(NamedTuple):
+    names: Any
+    """The names of the statements that psycopg has prepared, by their text and types. A rollback empties it."""
+    uses: Any
+    """How often each other statement has run since then."""
+    lock: Any
+    wait: Any
+    execute: Any
+    build_error: Any
+
+
+def find_psycopg_internals(connection: Any) -> PsycopgInternals | None:
+    """Returns the private and undocumented members with which a call can bypass psycopg's cursors.
+
+    The result is None if one is missing, and for a subclass or a tracing library's proxy, which may watch the calls.
+    """
+    if type(connection).__module__.partition(".")[0] != "psycopg":
+        return None
+    try:
+        prepared = connection._prepared
+        return PsycopgInternals(
+            prepared._names, prepared._counts, connection.lock, connection.wait,
+            import_module("psycopg.generators").execute, import_module("psycopg.errors").error_from_result,
+        )
+    except (AttributeError, ImportError):
+        return None
 
 
 def get_session_connections(session: Any) -> dict[Any, Any]:

@@ -4,7 +4,7 @@ import asyncio
 import socket
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from functools import cache, partial
 from importlib import import_module
@@ -15,9 +15,10 @@ from .._core.errors import UnconfirmedError, get_sqlstate
 from .._core.threads import T, Work, drive, is_in_loop, run_in_thread, set_alarm, start_thread
 from .deadline import GRACE, Deadline
 from .statements import Call, Row, to_placeholders
+from .wire import open_wire
 
 DRIVERS = ("psycopg", "psycopg2", "asyncpg")
-_IDLE = 0  # libpq's transaction status
+_IDLE, _IN_TRANSACTION = 0, 2  # libpq's transaction status
 
 
 class Link(ABC):
@@ -194,14 +195,57 @@ def _has_pipelines() -> bool:
 class Psycopg(Link):
     """A psycopg 3 connection. psycopg prepares no statements if the connection's prepare_threshold is None."""
 
+    overrides_threshold = False
+    """True if a prepare_threshold of None is only a framework's default, so that claims may still be prepared."""
+
     def __init__(self, raw: Any, prepares: bool | None = True) -> None:
         """Pass prepares=None for a connection of the application, which may go through a pooler."""
         self._module = import_module("psycopg")
         super().__init__(raw, not isinstance(raw, self._module.AsyncConnection))
-        self._prepares = prepares
+        self._prepares, self._is_own = prepares, prepares is not None
+        if prepares is None:
+            self._prepares = getattr(raw, "_payonce_prepares", None)
         self._cursors: dict[str, Any] = {}
+        self._wire = open_wire(raw)
 
-    async def _send(self, statement: str, args: Row | None = None, prepares: bool = False) -> Any:
+    def _choose_preparing(self) -> bool | None:
+        """Returns psycopg's argument prepare. None lets psycopg wait until a statement has run several times.
+
+        That suits the application's connections: a rollback, as after a read-only request, deallocates every statement.
+        """
+        if self._is_own:
+            return bool(self._prepares) and self.raw.prepare_threshold is not None
+        return None if self._prepares else False
+
+    async def _send_on_wire(self, call: Call, script: Sequence[str] = ()) -> Row | None:
+        """Returns the call's row, or None if nothing was sent. A blocking connection must not be in an event loop."""
+        wire, conn = self._wire, self.raw.pgconn
+        if not wire or conn.pipeline_status or not (steps := wire.plan(call, script, self._choose_preparing())):
+            return None
+        try:
+            if self.is_blocking:
+                with wire.internals.lock:
+                    results = wire.internals.wait(steps)
+            else:
+                async with wire.internals.lock:
+                    results = await wire.internals.wait(steps)
+        except BaseException:
+            if not self.raw.closed and conn.pipeline_status:  # psycopg would misread the results that are left
+                self.is_broken = True
+                self.close()
+            raise
+        return wire.read_row(call, results)
+
+    async def _commit(self, call: Call, role: str | None) -> Row:
+        if self._prepares is not None and not role and self.is_idle():
+            try:
+                if row := await self._send_on_wire(call):
+                    return row
+            finally:
+                self.is_broken |= not self.is_idle()
+        return await super()._commit(call, role)
+
+    async def _send(self, statement: str, args: Row | None = None, may_prepare: bool = False) -> Any:
         """Executes a statement and returns its cursor.
 
         Each statement that has parameters keeps its own cursor, for speed: psycopg does not set up its type adapters again when a cursor
@@ -211,7 +255,7 @@ class Psycopg(Link):
         if not (cursor := self._cursors.get(name := statement if args else "")):
             kind = self._module.Cursor if self.is_blocking else self._module.AsyncCursor
             cursor = self._cursors[name] = kind(self.raw, row_factory=self._module.rows.tuple_row)
-        query, prepares = to_placeholders(statement) if args else statement, prepares and bool(self._prepares)
+        query, prepares = to_placeholders(statement) if args else statement, may_prepare and self._choose_preparing()
         if not self.is_blocking:
             await cursor.execute(query, args, prepare=prepares)
         elif is_in_loop():
@@ -228,13 +272,14 @@ class Psycopg(Link):
         state = vars(self.raw)  # the connection may get a new Link for each request
         state["_payonce_calls"] = state.get("_payonce_calls", 0) + 1
         if state["_payonce_calls"] > _CALLS_OF_A_REQUEST and "_payonce_prepares" not in state:
-            state["_payonce_prepares"] = self.raw.prepare_threshold is not None and await self.is_direct()
+            is_allowed = self.overrides_threshold or self.raw.prepare_threshold is not None
+            state["_payonce_prepares"] = is_allowed and await self.is_direct()
         self._prepares = state.get("_payonce_prepares")
 
     async def fetch(self, call: Call) -> Row:
         if self._prepares is None and call[0] != _PID:
             await self._decide_preparing()
-        found = (await self._send(*call, prepares=call[0] != _PID)).fetchone()
+        found = (await self._send(*call, may_prepare=call[0] != _PID)).fetchone()
         return tuple(found if self.is_blocking else await found)
 
     async def execute(self, script: str) -> None:
@@ -244,19 +289,22 @@ class Psycopg(Link):
         """Sends the call and the script in one round trip, if psycopg supports pipelines."""
         if not _has_pipelines():
             return await super().commit_with(call, script)
-        if not self.is_blocking:
-            async with self.raw.pipeline():
-                await self._send_all(call, script)
-        elif is_in_loop():
-            await run_in_thread(drive, self.commit_with(call, script))
-        else:
+        if self.is_blocking and is_in_loop():
+            return await run_in_thread(drive, self.commit_with(call, script))
+        statements = script.split("; ")
+        if self.raw.pgconn.transaction_status == _IN_TRANSACTION and await self._send_on_wire(call, statements):
+            return None
+        if self.is_blocking:
             with self.raw.pipeline():
-                await self._send_all(call, script)
+                await self._send_all(call, statements)
+        else:
+            async with self.raw.pipeline():
+                await self._send_all(call, statements)
 
-    async def _send_all(self, call: Call, script: str) -> None:
-        await self._send(*call, prepares=True)
-        for statement in script.split("; "):
-            await self._send(statement, prepares=True)
+    async def _send_all(self, call: Call, statements: Sequence[str]) -> None:
+        await self._send(*call, may_prepare=True)
+        for statement in statements:
+            await self._send(statement, may_prepare=True)
 
     def is_idle(self) -> bool:
         return bool(self.raw.pgconn.transaction_status == _IDLE)

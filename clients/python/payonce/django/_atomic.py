@@ -15,7 +15,7 @@ from .._claims.transaction import Ending, Transaction
 from .._core.errors import log, require_postgresql
 from .._core.private import list_django_blocks, unwrap_rest_request
 from .._postgres.deadline import Deadline
-from .._postgres.drivers import Link, open_link
+from .._postgres.drivers import Link, Psycopg, open_link
 from .._postgres.statements import Call, Row, fetch_sync, refuse_transaction_end, takes_snapshot
 from .._transactions.commits import CommitWatch
 from .._transactions.schema import claim_beside, read_surroundings
@@ -69,7 +69,9 @@ class AtomicTransaction(Transaction):
     def _find_link(self) -> Link | None:
         state, raw = vars(self._connection), self._connection.connection
         if getattr(state.get("_payonce_link"), "raw", None) is not raw:
-            state["_payonce_link"] = open_link(raw)
+            link = state["_payonce_link"] = open_link(raw)
+            if isinstance(link, Psycopg):
+                link.overrides_threshold = "prepare_threshold" not in self._connection.settings_dict["OPTIONS"]
         return state.get("_payonce_link")
 
     async def _fetch(self, call: Call) -> Row:

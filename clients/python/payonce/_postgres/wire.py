@@ -1,0 +1,105 @@
+"""Sends a call straight to a psycopg connection's libpq, without a cursor, a Pipeline object or a change of autocommit.
+
+psycopg still converts the values, and waits for the socket and for cancellations.
+"""
+
+import secrets
+from collections.abc import Generator, Sequence
+from importlib import import_module
+from typing import Any
+
+from .._core.private import PsycopgInternals, find_psycopg_internals
+from .statements import Call, Row
+
+Steps = Generator[Any, Any, list[Any]]
+"""Work for psycopg's method wait. It returns libpq's results."""
+_FATAL_ERROR = 7  # libpq's result status
+_SQLSTATE = ord("C")
+_STALE_STATEMENT = (b"26000", b"0A000")  # it was deallocated, or its result type has changed
+
+
+def open_wire(raw: Any) -> "Wire | None":
+    internals = find_psycopg_internals(raw)
+    return Wire(raw, internals) if internals else None
+
+
+class Wire:
+    """Runs one call at a time: pass the result of plan to psycopg's wait, and the result of that to read_row."""
+
+    def __init__(self, raw: Any, internals: PsycopgInternals) -> None:
+        self._raw, self._conn, self.internals = raw, raw.pgconn, internals
+        self._adapt = import_module("psycopg.adapt")
+        self._transformers: dict[str, Any] = {}
+
+    def plan(self, call: Call, script: Sequence[str], prepares: bool | None) -> Steps | None:
+        """Plans a call, and the statements that follow it in the same round trip.
+
+        prepares has the meaning of psycopg's argument prepare. The result is None if psycopg must send this call
+        itself, to prepare it.
+        """
+        statement, args = call
+        if not (transformer := self._transformers.get(statement)):
+            transformer = self._transformers[statement] = self._adapt.Transformer(self._raw)
+        values = transformer.dump_sequence(args, [self._adapt.PyFormat.AUTO] * len(args))
+        query, formats, name = (statement.encode(), transformer.types or ()), transformer.formats, None
+        names, uses, threshold = self.internals.names, self.internals.uses, self._raw.prepare_threshold
+        if prepares is False or threshold is None:
+            if prepares is not False and not script:
+                return self._send_own(query, values, formats)
+        elif name := names.get(query):
+            names.move_to_end(query)
+        elif prepares or uses.get(query, 0) >= threshold:
+            return None
+        else:
+            uses[query] = uses.get(query, 0) + 1
+        return self._send(name, query, values, formats, script)
+
+    def _send(self, name: bytes | None, query: Any, values: Any, formats: Any, script: Sequence[str] = ()) -> Steps:
+        conn, execute = self._conn, self.internals.execute
+        if script:
+            conn.enter_pipeline_mode()
+        if name:
+            conn.send_query_prepared(name, values, param_formats=formats)
+        else:
+            conn.send_query_params(query[0], values, param_types=query[1], param_formats=formats)
+        if not script:
+            return list((yield from execute(conn)))
+        for statement in script:
+            conn.send_query_params(statement.encode(), None)
+        conn.pipeline_sync()
+        results = []
+        for _ in range(len(script) + 2):  # the call and the sync have results too
+            results += yield from execute(conn)
+        conn.exit_pipeline_mode()
+        return results
+
+    def _send_own(self, query: Any, values: Any, formats: Any) -> Steps:
+        """Prepares a call on a connection on which psycopg prepares nothing, and so keeps no track of statements.
+
+        The application may have deallocated the statement. The call is then sent again, and no later one is prepared.
+        That would not work inside a transaction, which the error would abort.
+        """
+        state = vars(self._raw)
+        if (names := state.setdefault("_payonce_names", {})) is not None:
+            if query not in names:
+                name = b"payonce_" + secrets.token_hex(8).encode()
+                self._conn.send_prepare(name, query[0], param_types=query[1])
+                results: list[Any] = yield from self.internals.execute(self._conn)
+                if results[0].status == _FATAL_ERROR:
+                    return results
+                names[query] = name
+            results = yield from self._send(names[query], query, values, formats)
+            if results[0].error_field(_SQLSTATE) not in _STALE_STATEMENT:
+                return results
+            state["_payonce_names"] = None
+        return (yield from self._send(None, query, values, formats))
+
+    def read_row(self, call: Call, results: list[Any]) -> Row:
+        """Returns the call's row, or raises the first error."""
+        for result in results:
+            if result.status == _FATAL_ERROR:
+                raise self.internals.build_error(result, encoding=self._raw.info.encoding)
+        transformer = self._transformers[call[0]]
+        transformer.set_pgresult(results[0])
+        row: Row = transformer.load_row(0, tuple)
+        return row

@@ -1,0 +1,87 @@
+"""Which of the guard's statements psycopg prepares, and the calls that bypass its cursors."""
+
+import os
+import uuid
+from typing import Any
+from unittest.mock import patch
+
+import payonce
+from psycopg_pool import ConnectionPool
+from sqlalchemy import create_engine, text
+from sqlalchemy.orm import Session
+from support import URL, AppTest, admin, count_writes, with_driver
+
+COUNT_PREPARED = "SELECT count(*) FROM pg_prepared_statements WHERE statement ~ 'guard[.]'"
+
+
+class PreparingTest(AppTest):
+    def open_session(self) -> Session:
+        engine = create_engine(with_driver("psycopg"), pool_size=1, max_overflow=0)
+        self.addCleanup(engine.dispose)
+        self.addCleanup((session := Session(engine)).close)
+        return session
+
+    def pay(self, transaction: Any, work: Any) -> Any:
+        return self.guard.run_sync("shop", uuid.uuid4(), None, work, transaction=transaction).value
+
+    def count_prepared(self, session: Session) -> int:
+        return self.pay(session, lambda claim: session.scalar(text(COUNT_PREPARED)))
+
+    def test_only_a_direct_connection_gets_prepared_statements(self) -> None:
+        def count_prepared(claim: payonce.Claim) -> int:
+            return claim.tx.execute(COUNT_PREPARED).fetchone()[0]
+
+        def run_jobs() -> list[int]:
+            with ConnectionPool(URL, min_size=1, open=True) as pool:
+                return [self.pay(pool.connection, count_prepared) for _ in range(12)]
+
+        counts = run_jobs()
+        self.assertEqual((counts[0], counts[-1]), (0, 2))
+        with patch("psycopg.ConnectionInfo.backend_pid", 0):  # a pooler makes up the process ID
+            self.assertEqual(run_jobs(), [0] * 12)
+
+    def test_nothing_is_prepared_while_rollbacks_would_deallocate_it(self) -> None:
+        session = self.open_session()
+        for _ in range(12):
+            self.assertEqual(self.count_prepared(session), 0)
+            session.execute(text("SELECT 1"))
+            session.rollback()
+        self.assertEqual([self.count_prepared(session) for _ in range(7)][-1], 2)
+        session.execute(text("SELECT 1"))
+        session.rollback()
+        self.assertEqual([self.count_prepared(session) for _ in range(2)], [0, 0])
+
+    def test_warm_connection_needs_no_cursor(self) -> None:
+        session = self.open_session()
+        for _ in range(12):
+            self.count_prepared(session)
+        with patch("payonce._postgres.drivers.Psycopg._send", side_effect=AssertionError):
+            self.assertEqual(self.count_prepared(session), 2)
+
+    def test_result_larger_than_the_socket_buffer_is_replayed(self) -> None:
+        session, value = self.open_session(), os.urandom(450_000).hex()
+        for _ in range(12):
+            self.count_prepared(session)
+
+        def work(claim: payonce.Claim) -> str:
+            return session.scalar(text("SELECT 1")) and value
+
+        results = [self.guard.run_sync("shop", self.key, None, work, transaction=session) for _ in range(2)]
+        self.assertEqual([(result.replayed, result.value) for result in results], [(False, value), (True, value)])
+
+    def test_failed_commit_is_reported_and_the_connection_goes_on(self) -> None:
+        def break_constraint(claim: payonce.Claim) -> None:
+            session.execute(text("INSERT INTO writes (key) VALUES (:key)"), {"key": self.key})
+            session.execute(text("CREATE TEMP TABLE pairs (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)"))
+            session.execute(text("INSERT INTO pairs VALUES (1), (1)"))
+
+        def lose_connection(claim: payonce.Claim) -> None:
+            session.execute(text("INSERT INTO writes (key) VALUES (:key)"), {"key": self.key})
+            admin.execute("SELECT pg_terminate_backend(%s, 60000)", [session.scalar(text("SELECT pg_backend_pid()"))])
+
+        session = self.open_session()
+        for work in (break_constraint, lose_connection):
+            with self.assertLogs("payonce", "ERROR") as logs, self.assertRaises(payonce.RunError):
+                self.pay(session, work)
+            self.assertEqual("UniqueViolation" in logs.output[0], work is break_constraint)
+            self.assertEqual((count_writes(self.key), self.count_prepared(session)), (0, 0))
