@@ -15,12 +15,6 @@ import (
 // againstTextbook names a result of bench/peers: payonce's throughput without batching, divided by the textbook's.
 const againstTextbook = guardops.UnbatchedName + " / " + textbook.Name
 
-// The goals for the guard's cost, as a share of its cost in comparedRelease.
-const (
-	goalPerRelease   = 0.9
-	goalInstructions = 0.8
-)
-
 func (page) Usages() []usage  { return usages }
 func (page) Paces() []pace    { return paces }
 func (page) BackToBack() pace { return backToBack }
@@ -79,7 +73,7 @@ func (g goal) String() string {
 
 // Goals compares the run with each performance goal. A row summarizes all measurements to which its goal applies.
 func (p page) Goals() []goal {
-	var goals, releases, peers, instructions []goal
+	var goals, peers []goal
 	for _, row := range listHeadlines() {
 		var times []goal
 		for _, at := range paces {
@@ -92,25 +86,47 @@ func (p page) Goals() []goal {
 	for _, f := range frameworks {
 		for _, m := range modes {
 			for _, at := range paces {
-				releases = append(releases, p.JudgeRelease(f, m, at))
 				if slices.ContainsFunc(f.Peers, func(other peer) bool { return other.Route == routeIdempot }) {
 					peers = append(peers, p.JudgePeer(f, m, routeIdempot, at))
 				}
 			}
 		}
 	}
-	for _, w := range workloads {
-		if !w.isReplay {
-			g := p.judge("", "≤", goalInstructions, "instructions", w.Name, columnPerRelease)
-			instructions = append(instructions, g)
-		}
-	}
 	const throughput = "keys a second at 64 clients, without batching ÷ the textbook's SQL"
-	return append(goals,
-		summarize("each app's added p50 ÷ "+comparedVersion, releases),
-		summarize("PostgreSQL's instructions for a new key ÷ "+comparedVersion, instructions),
+	return append(append(goals, p.listReleaseGoals()...),
 		p.judge(throughput, "≥", 1, "peers", againstTextbook, ""),
 		summarize("Express's added p50 ÷ idempot-js on PostgreSQL", peers))
+}
+
+// listReleaseGoals has a row for each ratio to comparedRelease that should fall, and one for those that must not grow.
+func (p page) listReleaseGoals() (rows []goal) {
+	var others []goal
+	add := func(measure string, limit float64, goals ...goal) {
+		if limit == 1 {
+			others = append(others, goals...)
+		} else {
+			rows = append(rows, summarize(measure+" ÷ "+comparedVersion, goals))
+		}
+	}
+	for _, w := range workloads {
+		add("instructions: "+w.Name, w.goal, p.judge("", "≤", w.goal, "instructions", w.Name, columnPerRelease))
+	}
+	for _, f := range frameworks {
+		for _, m := range allModes {
+			add(f.Name+" "+m.Name+": added p50", f.findGoal(m), p.JudgeRelease(f, m, backToBack), p.JudgeRelease(f, m, paced))
+		}
+	}
+	for _, u := range usages {
+		if u.HasRelease {
+			add(u.Name, 1, p.JudgeUsage(u, backToBack), p.JudgeUsage(u, paced))
+		}
+	}
+	return append(rows, summarize("every other time and count ÷ "+comparedVersion, others))
+}
+
+// JudgeUsage compares the p50 that a usage adds with what it added in comparedRelease.
+func (p page) JudgeUsage(u usage, at pace) goal {
+	return p.judge("", "≤", 1, "latency", u.nameRatio(), at.Name)
 }
 
 func (p page) judgeAdded(experiment string, c comparison, at pace) goal {

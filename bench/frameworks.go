@@ -53,6 +53,8 @@ const (
 	routeTransaction = "transaction"
 	// routeSeparate is guarded without the `transaction` option, so its handler commits separately from the guard.
 	routeSeparate = "separate"
+	// routeCheckout has the options of the manual's safe checkout: `transaction`, `recovers` and a note.
+	routeCheckout = "checkout"
 	routePeer     = "peer"
 	// floorSuffix ends the name of a floor route. For example, "transaction-floor" has the handler of "transaction",
 	// but replaces the guard with one INSERT and one UPDATE.
@@ -61,15 +63,28 @@ const (
 	releasedPrefix = comparedVersion + " "
 )
 
-// mode is one of the two ways to guard a route: with or without the `transaction` option.
+// These two are no paths. Each is a read-only request and then a write, on the same connection pool.
+const (
+	routeMixed         = "mixed"
+	routeMixedBaseline = "mixed baseline"
+)
+
+// mode is a way to guard a route.
 type mode struct {
 	Name, Route string
+	// Floor is the route that makes this mode's commits with bare SQL.
+	Floor string
 }
 
-var modes = []mode{{"with `transaction`", routeTransaction}, {"without `transaction`", routeSeparate}}
-
-// Floor returns the route that makes this mode's commits with bare SQL.
-func (m mode) Floor() string { return m.Route + floorSuffix }
+var (
+	modes = []mode{
+		{"in the safe checkout", routeCheckout, routeTransaction + floorSuffix},
+		{"with `transaction`", routeTransaction, routeTransaction + floorSuffix},
+		{"without `transaction`", routeSeparate, routeSeparate + floorSuffix},
+	}
+	mixedMode = mode{"with `transaction`, in mixed traffic", routeMixed, routeTransaction + floorSuffix}
+	allModes  = append(slices.Clone(modes), mixedMode)
+)
 
 // Released returns this mode's route on the packages of comparedRelease.
 func (m mode) Released() string { return releasedPrefix + m.Route }
@@ -77,10 +92,26 @@ func (m mode) Released() string { return releasedPrefix + m.Route }
 // compare pairs a route with its baseline, which is the unguarded route of the same process.
 func (f framework) compare(route string) comparison {
 	baseline := routeUnguarded
+	if strings.HasSuffix(route, routeMixed) {
+		baseline = routeMixedBaseline
+	}
 	if strings.HasPrefix(route, releasedPrefix) {
-		baseline = releasedPrefix + routeUnguarded
+		baseline = releasedPrefix + baseline
 	}
 	return comparison{nameOperation(f.Name, route), nameOperation(f.Name, baseline)}
+}
+
+// findGoal returns the highest ratio of a mode's added time to that of comparedRelease that meets the project's goal.
+func (f framework) findGoal(m mode) float64 {
+	switch {
+	case f.language != "Python":
+		return 1
+	case m == mixedMode || f.app == "django" && m.Route != routeSeparate:
+		return 0.75
+	case f.app == "django":
+		return 1
+	}
+	return 0.88
 }
 
 // nameRatio returns the name of a ratio in the report: the p50 latency that the given route adds, divided by the p50
@@ -121,7 +152,7 @@ func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p
 		for _, route := range listComparedRoutes() {
 			p.recordAdded(s, experiment, f.compare(route))
 		}
-		for _, m := range modes {
+		for _, m := range allModes {
 			for _, rival := range []string{m.Released(), routePeer, routeIdempot} {
 				p.recordRatio(s, experiment, f.nameRatio(m.Route, rival), f.compare(m.Route), f.compare(rival))
 			}
@@ -132,8 +163,8 @@ func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p
 
 // listComparedRoutes returns the routes whose added latency is recorded, which excludes the unguarded routes.
 func listComparedRoutes() (routes []string) {
-	for _, m := range modes {
-		routes = append(routes, m.Route, m.Floor(), m.Released())
+	for _, m := range allModes {
+		routes = append(routes, m.Route, m.Released())
 	}
-	return append(routes, routePeer, routeIdempot, routeReplay)
+	return append(routes, routeTransaction+floorSuffix, routeSeparate+floorSuffix, routePeer, routeIdempot, routeReplay)
 }

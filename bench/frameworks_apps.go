@@ -114,7 +114,7 @@ func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, 
 	if err != nil {
 		return fmt.Errorf("build %s: %w", name, err)
 	}
-	routes := []string{routeUnguarded, routeTransaction, routeSeparate}
+	routes := []string{routeUnguarded, routeCheckout, routeTransaction, routeSeparate}
 	if a.version.isReleased() {
 		peers = nil
 	} else {
@@ -133,6 +133,8 @@ func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, 
 	for _, route := range routes {
 		a.ops = append(a.ops, a.newOperation(route))
 	}
+	a.ops = append(a.ops, a.newMixedOperation(routeMixedBaseline, routeUnguarded),
+		a.newMixedOperation(routeMixed, routeTransaction))
 	if !a.version.isReleased() {
 		if a.replay, err = a.client.prepareReplay(ctx, nameOperation(a.Name, routeReplay), "/"+routeTransaction, http.StatusCreated); err != nil {
 			return err
@@ -164,6 +166,20 @@ func (a *runningApp) newOperation(route string) *load.Op {
 	})
 }
 
+// newMixedOperation returns an operation that reads an order, and then sends a new key to a route. Both requests are
+// timed, because the guard's prepared statements can also slow the first one down.
+func (a *runningApp) newMixedOperation(name, route string) *load.Op {
+	write := a.client.postNew("/"+route, "", body)
+	name = nameOperation(a.Name, a.version.prefix+name)
+	return load.NewOp(name, func(ctx context.Context, client int, number int64) error {
+		got := a.client.client.Get(ctx, "/"+route+"-read")
+		if err := (answer{status: got.Status, body: []byte(got.Body)}).expect(got.Err, http.StatusOK, "", nil); err != nil {
+			return err
+		}
+		return write(ctx, client, number)
+	})
+}
+
 func (a *runningApp) warmUp(ctx context.Context, s *suite.Suite) error {
 	callsEach := 20 // Drivers prepare a statement after a few calls on each connection.
 	switch {
@@ -191,8 +207,11 @@ func checkAppWrites(ctx context.Context, v *packageVersion, apps []*runningApp) 
 			}
 		}
 	}
+	keys := countCalls(ops, routeCheckout, routeTransaction, routeSeparate, routeMixed) + replayedKeys
 	return checkRows(ctx, v.db, []rowCount{
-		{"completed keys", completedKeys, countCalls(ops, routeTransaction, routeSeparate) + replayedKeys},
+		{"completed keys", completedKeys, keys},
+		{"keys with a note", "guard.idempotency_keys WHERE note IS NOT NULL", 0},
+		{"keys that had a note", "guard.idempotency_keys WHERE deadline IS NOT NULL", countCalls(ops, routeCheckout)},
 		{"floor rows", "floor_keys WHERE body IS NOT NULL", countCalls(ops, floorSuffix)},
 		{"orders", "orders", countCalls(ops, "") + replayedKeys},
 	})

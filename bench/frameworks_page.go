@@ -10,6 +10,7 @@ func (page) Release() string         { return comparedVersion }
 func (page) Frameworks() []framework { return frameworks }
 func (page) Paced() pace             { return paced }
 func (page) Modes() []mode           { return modes }
+func (page) AllModes() []mode        { return allModes }
 func (page) Workloads() []workload   { return workloads }
 
 func (p page) findFramework(experiment string, f framework, route string, at pace) (report.Figure, bool) {
@@ -63,7 +64,7 @@ func (p page) JudgePeer(f framework, m mode, route string, at pace) goal {
 
 // JudgeRelease compares the p50 that the guard adds with what it added in comparedRelease.
 func (p page) JudgeRelease(f framework, m mode, at pace) goal {
-	return p.judgeRatio(f, m.Route, m.Released(), "≤", goalPerRelease, at)
+	return p.judgeRatio(f, m.Route, m.Released(), "≤", f.findGoal(m), at)
 }
 
 func (p page) judgeRatio(f framework, route, rival, relation string, limit float64, at pace) goal {

@@ -10,9 +10,11 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -25,8 +27,11 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// databaseVariable is the environment variable that passes the database URL to the handlers' process.
-const databaseVariable = "PAYONCE_BENCH_DATABASE"
+// The environment variables that pass database URLs to the handlers' process. That of comparedRelease is optional.
+const (
+	databaseVariable = "PAYONCE_BENCH_DATABASE"
+	releaseVariable  = "PAYONCE_BENCH_RELEASE_DATABASE"
+)
 
 // handlers runs the API and the guarded and unguarded handlers in a separate process, so that their CPU time can be
 // measured without that of the clients.
@@ -38,13 +43,14 @@ type handlers struct {
 	*harness
 }
 
-func startHandlers(ctx context.Context, databaseURL string) (*handlers, error) {
+func startHandlers(ctx context.Context, databaseURL string, environment ...string) (*handlers, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
 	}
 	process := exec.CommandContext(ctx, program, "handlers") //nolint:gosec // this same program
-	process.Env, process.Stderr = append(os.Environ(), databaseVariable+"="+databaseURL), os.Stderr
+	process.Env, process.Stderr = slices.Concat(os.Environ(), environment), os.Stderr
+	process.Env = append(process.Env, databaseVariable+"="+databaseURL)
 	alive, err := process.StdinPipe()
 	if err != nil {
 		return nil, fmt.Errorf("start the handlers: %w", err)
@@ -108,6 +114,17 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 	}
 	routes := http.NewServeMux()
 	addSQLRoutes(routes, plain)
+	for path, url := range map[string]string{pairPath: databaseURL, releasedPairPath: os.Getenv(releaseVariable)} {
+		if url == "" {
+			continue
+		}
+		pool, err := pgxpool.New(ctx, url) // It connects at its first use.
+		if err != nil {
+			return fmt.Errorf("read a database's URL: %w", err)
+		}
+		defer pool.Close()
+		routes.Handle("POST "+path, servePair(pool))
+	}
 	routes.Handle("/unguarded/", unguarded.New(plain, instant{}))
 	routes.Handle("/guarded/", unguarded.Retrofit(plain, instant{}))
 	routes.Handle("/", api.New(service, apikeys.NewAuthenticator(guarded), log))

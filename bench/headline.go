@@ -18,6 +18,9 @@ func (page) Headlines() []headline { return listHeadlines() }
 
 func listHeadlines() (rows []headline) {
 	for _, u := range usages {
+		if u.Name == waySQL { // The manual recommends the pair instead.
+			continue
+		}
 		route := guardedRoute{u.compare(routeNewKey), u.compare(routeFloor)}
 		rows = append(rows, headline{u.Name, "latency", []guardedRoute{route}})
 	}
@@ -27,7 +30,7 @@ func listHeadlines() (rows []headline) {
 		}
 		row := &rows[len(rows)-1]
 		for _, m := range modes {
-			row.routes = append(row.routes, guardedRoute{f.compare(m.Route), f.compare(m.Floor())})
+			row.routes = append(row.routes, guardedRoute{f.compare(m.Route), f.compare(m.Floor)})
 		}
 	}
 	return rows
@@ -39,8 +42,12 @@ func (p page) FormatSlowest(row headline, at pace) string {
 	for _, route := range row.routes {
 		added := p.judgeAdded(row.experiment, route.guard, at).figure
 		floor := p.judgeAdded(row.experiment, route.floor, at).figure
-		if added != nil && floor != nil && added.Value > slowest {
-			cells, slowest = fmt.Sprintf("%.2f | %.2f", added.Value, floor.Value), added.Value
+		if added == nil || added.Value <= slowest {
+			continue
+		}
+		cells, slowest = fmt.Sprintf("%.2f | %s", added.Value, notMeasured), added.Value
+		if floor != nil {
+			cells = fmt.Sprintf("%.2f | %.2f", added.Value, floor.Value)
 		}
 	}
 	return cells

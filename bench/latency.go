@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -17,28 +18,37 @@ GRANT SELECT, INSERT, UPDATE ON floor_keys, orders TO payonce_app`
 // measureLatency measures the latency that the SQL functions, the proxy and the payment API add. It compares each with
 // routeFloor, which runs only one INSERT and one UPDATE.
 func measureLatency(ctx context.Context, s *suite.Suite) error {
-	db, err := s.Postgres.Database(ctx, "bench_latency")
+	current, err := installCurrent(ctx, s, "bench_latency")
 	if err != nil {
 		return err
 	}
-	if err := db.Exec(ctx, appTables); err != nil {
+	if err := current.db.Exec(ctx, appTables); err != nil {
 		return err
 	}
-	if err := storeAPIKey(ctx, db); err != nil {
+	release, err := installRelease(ctx, s.Postgres, "bench_latency_release")
+	if err != nil {
 		return err
 	}
-	servers, err := startFleet(ctx, s, db)
+	t, err := createTwins(ctx, s)
+	if err != nil {
+		return err
+	}
+	servers, err := startFleet(ctx, current, release, t)
 	defer servers.stop()
 	if err != nil {
 		return err
 	}
 	var ops, replays []*load.Op
 	for _, u := range usages {
+		ops = append(ops, u.listOperations(servers)...)
+		if u.Name == wayShare {
+			continue
+		}
 		replay, err := u.prepareReplay(ctx, servers.clients[u.Name])
 		if err != nil {
 			return err
 		}
-		ops, replays = append(ops, u.listOperations(servers.clients[u.Name])...), append(replays, replay)
+		replays = append(replays, replay)
 	}
 	for _, p := range paces {
 		measured := ops
@@ -50,21 +60,32 @@ func measureLatency(ctx context.Context, s *suite.Suite) error {
 		}
 		recordWays(s, p)
 	}
-	return checkWrites(ctx, db, ops, int64(len(replays)))
+	countShare := func(route string) int64 { return countCalls(ops, nameOperation(wayShare, route)) }
+	return errors.Join(
+		checkWrites(ctx, current.db, ops, int64(len(replays))),
+		checkRows(ctx, release.db, []rowCount{{"completed keys", completedKeys, countCalls(ops, routeReleased)}}),
+		t.check(ctx, countShare(routeNewKey), countShare(routeUnguarded)))
 }
 
 func recordWays(s *suite.Suite, p pace) {
 	for _, u := range usages {
 		for _, route := range []string{routeNewKey, routeFloor, routeReplay} {
-			p.recordAdded(s, "latency", u.compare(route))
+			if route != routeFloor || u.floorOf == "" {
+				p.recordAdded(s, "latency", u.compare(route))
+			}
 		}
+		p.recordRatio(s, "latency", u.nameRatio(), u.compare(routeNewKey), u.compare(routeReleased))
 	}
 }
 
 // checkWrites verifies that each request wrote its rows once. A route that skipped its work would look fast.
 func checkWrites(ctx context.Context, db *benchdb.DB, ops []*load.Op, replayedKeys int64) error {
+	keys := replayedKeys
+	for _, way := range []string{waySQL, wayPair, wayProxy, wayAPI} {
+		keys += countCalls(ops, nameOperation(way, routeNewKey))
+	}
 	return checkRows(ctx, db, []rowCount{
-		{"completed keys", completedKeys, countCalls(ops, routeNewKey) + replayedKeys},
+		{"completed keys", completedKeys, keys},
 		{"floor rows", "floor_keys WHERE body IS NOT NULL", countCalls(ops, routeFloor)},
 		{"charges", "payments.charges", countCalls(ops, nameOperation(wayAPI, routeNewKey)) + 1},
 	})

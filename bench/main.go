@@ -34,8 +34,8 @@ func experiments() []experiment {
 	return []experiment{
 		{"frameworks", "latency that the packages add in six apps, beside a release, the floor and peers", measureFrameworks, false},
 		{"distant", "the same with 1 ms more for each round trip and flush; counts round trips and commits", measureDistant, false},
-		{"latency", "latency that the SQL functions, the proxy and the payment API add, beside the floor", measureLatency, false},
-		{"instructions", "instructions that PostgreSQL runs for a new key and a replay, beside a release and the floor", measureInstructions, false},
+		{"latency", "latency that the SQL calls, the proxy and the payment API add, beside a release and the floor", measureLatency, false},
+		{"instructions", "instructions that PostgreSQL runs for each kind of request, beside a release and the floor", measureInstructions, false},
 		{"http", "latency that the guard and the API add to a charge, by load", measureHTTP, false},
 		{"proxy", "latency that the guard adds in payonce proxy, by load", measureProxy, false},
 		{"batching", "begin + finish per second, by batching and pool size", measureBatching, false},

@@ -53,7 +53,7 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 		for j, at := range paces {
 			for k, m := range modes {
 				add("frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name, "ms", 0.55+0.1*float64(i)+float64(j)+0.4*float64(k))
-				add("frameworks", report.AddedName(f.compare(m.Floor()).operation, 50), at.Name, "ms", float64(i+k)/10)
+				add("frameworks", report.AddedName(f.compare(m.Floor).operation, 50), at.Name, "ms", float64(i+k)/10)
 			}
 		}
 		for rival, ratio := range map[string]float64{"0.6.0 transaction": 0.55 + 0.1*float64(i), routeIdempot: 1} {

@@ -51,6 +51,21 @@ func installCurrent(ctx context.Context, s *suite.Suite, database string) (*inst
 	return &installation{program: program, logDir: s.Postgres.Dir(), db: db}, storeAPIKey(ctx, db)
 }
 
+// installRelease builds the program of comparedRelease, and lets it migrate a new database.
+func installRelease(ctx context.Context, server *benchdb.Server, database string) (*installation, error) {
+	folder, err := comparedRelease.Build(ctx)
+	if err != nil {
+		return nil, err
+	}
+	db, err := server.EmptyDatabase(ctx, database)
+	if err != nil {
+		return nil, err
+	}
+	release := &installation{program: filepath.Join(folder, "payonce"), logDir: server.Dir(), db: db}
+	_, err = process.Run(ctx, "", release.program, "migrate", "--database-url", db.URL)
+	return release, err
+}
+
 // start starts payonce with args and returns a client for it. The process runs until stop is called. If address is
 // empty, it listens on a free port.
 func (i *installation) start(ctx context.Context, address string, environment []string, args ...string) (*harness, error) {

@@ -2,22 +2,26 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
 	"github.com/payonce/payonce/bench/internal/load"
-	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// The names of the three ways to use the guard without a package.
+// The names of the ways to use the guard without a package.
 const (
 	waySQL   = "SQL functions"
+	wayPair  = "`guard.start` and `guard.finish`"
 	wayProxy = "proxy"
-	wayAPI   = "payment API"
+	wayAPI   = "payment API: the whole charge"
+	// wayShare is the payment API against a twin that skips the key.
+	wayShare = "payment API: the guard's share"
 )
 
 // The kinds of request that are measured. They are part of an operation's name, as in "proxy, new key".
@@ -27,22 +31,27 @@ const (
 	routeFloor     = "floor"
 	routeNewKey    = "new key"
 	routeReplay    = "replay"
+	routeReleased  = releasedPrefix + routeNewKey
 )
 
 // usage is one way of using the guard without a package.
 type usage struct {
 	Name string
-	// Each usage (SQL functions, proxy or payment API) is compared with two reference routes. routeUnguarded has no
+	// Each usage is compared with two reference routes. routeUnguarded has no
 	// guard, and routeFloor does only the minimum database work of a guard. A usage that lacks one of these routes
 	// borrows another usage's measurements. floorOf names that other usage for routeFloor, and baselineOf names it for
 	// routeUnguarded.
 	floorOf, baselineOf string
+	// HasRelease means that the usage is also measured on comparedRelease.
+	HasRelease bool
 }
 
 var usages = []usage{
 	{Name: waySQL},
-	{Name: wayProxy, floorOf: waySQL},
+	{Name: wayPair, floorOf: waySQL, baselineOf: waySQL, HasRelease: true},
+	{Name: wayProxy, floorOf: waySQL, HasRelease: true},
 	{Name: wayAPI, floorOf: waySQL, baselineOf: waySQL},
+	{Name: wayShare},
 }
 
 func nameOperation(way, route string) string { return way + ", " + route }
@@ -57,6 +66,8 @@ func (u usage) compare(route string) comparison {
 		return usage{Name: u.floorOf}.compare(route)
 	case u.baselineOf != "":
 		return comparison{nameOperation(u.Name, route), nameOperation(u.baselineOf, routeUnguarded)}
+	case route == routeReleased:
+		return comparison{nameOperation(u.Name, route), nameOperation(u.Name, releasedPrefix+routeUnguarded)}
 	}
 	return comparison{nameOperation(u.Name, route), nameOperation(u.Name, routeUnguarded)}
 }
@@ -67,27 +78,41 @@ var routePaths = map[string]string{
 	routeUnguarded: "/unguarded", routeFloor: "/floor", routeNewKey: "/capture",
 }
 
-// listOperations returns the operations to measure for u. They send their requests through h.
-func (u usage) listOperations(h *harness) []*load.Op {
+// nameRatio names the p50 that u adds, divided by what it added in comparedRelease.
+func (u usage) nameRatio() string { return u.Name + ": added p50 / " + comparedVersion }
+
+// listOperations returns the operations to measure for u. They send their requests to the servers of f.
+func (u usage) listOperations(f *fleet) (ops []*load.Op) {
+	add := func(route string, call load.Call) { ops = append(ops, load.NewOp(nameOperation(u.Name, route), call)) }
+	h, rival := f.clients[u.Name], f.clients[rivalPrefix+u.Name]
 	switch u.Name {
-	case wayAPI:
-		return []*load.Op{load.NewOp(nameOperation(u.Name, routeNewKey), h.postNew("/v1/charges", "", body))}
-	case wayProxy:
-		return []*load.Op{
-			load.NewOp(nameOperation(u.Name, routeUnguarded), h.postNewKey("/off")),
-			load.NewOp(nameOperation(u.Name, routeNewKey), h.postNewKey("/capture")),
+	case waySQL:
+		for _, route := range []string{routeUnguarded, routeFloor, routeNewKey} {
+			add(route, h.postNewKey(routePaths[route]))
 		}
-	}
-	var ops []*load.Op
-	for _, route := range []string{routeUnguarded, routeFloor, routeNewKey} {
-		ops = append(ops, load.NewOp(nameOperation(u.Name, route), h.postNewKey(routePaths[route])))
+	case wayPair:
+		add(routeNewKey, h.postNewKey(pairPath))
+		add(routeReleased, h.postNewKey(releasedPairPath))
+	case wayProxy:
+		add(routeUnguarded, h.postNewKey("/off"))
+		add(routeNewKey, h.postNewKey("/capture"))
+		add(releasedPrefix+routeUnguarded, rival.postNewKey("/off"))
+		add(routeReleased, rival.postNewKey("/capture"))
+	case wayAPI:
+		add(routeNewKey, h.postNew("/v1/charges", "", body))
+	case wayShare:
+		add(routeUnguarded, rival.postNew("/v1/charges", "", body))
+		add(routeNewKey, h.postNew("/v1/charges", "", body))
 	}
 	return ops
 }
 
 func (u usage) prepareReplay(ctx context.Context, h *harness) (*load.Op, error) {
 	path, status := "/capture", http.StatusNoContent
-	if u.Name == wayAPI {
+	switch u.Name {
+	case wayPair:
+		path = pairPath
+	case wayAPI:
 		path, status = "/v1/charges", http.StatusCreated
 	}
 	return h.prepareReplay(ctx, nameOperation(u.Name, routeReplay), path, status)
@@ -116,36 +141,42 @@ func (h *harness) postNewKey(path string) load.Call {
 	}
 }
 
-// startFleet builds and starts the proxy and the handlers in parallel. The caller must stop the fleet, even after an
-// error.
-func startFleet(ctx context.Context, s *suite.Suite, db *benchdb.DB) (*fleet, error) {
+// rivalPrefix marks a usage's second server in a fleet: that of comparedRelease, or the twin that skips the key.
+const rivalPrefix = "rival of "
+
+// startFleet starts the proxies and the handlers in parallel. The caller must stop the fleet, even after an error.
+func startFleet(ctx context.Context, current, release *installation, t twins) (*fleet, error) {
 	f := &fleet{clients: map[string]*harness{}}
 	var starting errgroup.Group
-	starting.Go(func() error { return f.startProxy(ctx, s, db) })
-	starting.Go(func() error {
-		server, err := startHandlers(ctx, db.AppURL)
-		if err == nil {
-			f.add(waySQL, server.harness, server.stop)
-			f.add(wayAPI, server.harness, func() {})
-		}
-		return err
+	starting.Go(func() error { // The proxies share their routes file, so they start in turn.
+		return errors.Join(f.startProxy(ctx, wayProxy, current), f.startProxy(ctx, rivalPrefix+wayProxy, release))
 	})
+	for db, ways := range map[*benchdb.DB][]string{
+		current.db: {waySQL, wayPair, wayAPI}, t.guarded: {wayShare}, t.keyless: {rivalPrefix + wayShare},
+	} {
+		starting.Go(func() error {
+			server, err := startHandlers(ctx, db.AppURL, releaseVariable+"="+release.db.AppURL)
+			if err != nil {
+				return err
+			}
+			stop := sync.OnceFunc(server.stop)
+			for _, way := range ways {
+				f.add(way, server.harness, stop)
+			}
+			return nil
+		})
+	}
 	return f, starting.Wait()
 }
 
-func (f *fleet) startProxy(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
-	program, err := buildProgram(ctx, "payonce", ".", "./cmd/payonce")
-	if err != nil {
-		return err
-	}
+func (f *fleet) startProxy(ctx context.Context, name string, i *installation) error {
 	upstream, stopUpstream, err := listen(ctx, http.HandlerFunc(respondEmpty))
 	if err != nil {
 		return err
 	}
-	current := &installation{program: program, logDir: s.Postgres.Dir(), db: db}
-	h, err := current.startProxy(ctx, upstream)
-	f.add(wayProxy, h, func() {
-		current.stop()
+	h, err := i.startProxy(ctx, upstream)
+	f.add(name, h, func() {
+		i.stop()
 		stopUpstream()
 	})
 	return err

@@ -38,6 +38,13 @@ func main() {
 	router.POST("/separate-floor", handle(plain, insertWithSeparateFloor))
 	router.POST("/transaction", guardgin.Record, guardgin.Middleware(g, readUser, guardgorm.Join(guarded)), handle(guarded, insertOrder))
 	router.POST("/separate", guardgin.Record, guardgin.Middleware(g, readUser), handle(plain, insertOrder))
+	note := guard.Note(func(r *http.Request, _ []byte) any {
+		return map[string]string{"kind": "checkout", "order": r.Header.Get("Idempotency-Key")}
+	})
+	checkout := guardgin.Middleware(g, readUser, guardgorm.Join(guarded), note, guard.Recovers())
+	router.POST("/checkout", guardgin.Record, checkout, deriveReference, handle(guarded, insertOrder))
+	router.GET("/unguarded-read", findOrder(plain))
+	router.GET("/transaction-read", findOrder(guarded))
 	log.Fatal(router.Run("127.0.0.1:" + os.Getenv("PORT")))
 }
 
@@ -66,6 +73,19 @@ func handle(db *gorm.DB, insert func(*gorm.DB, *order) error) gin.HandlerFunc {
 			return
 		}
 		c.JSON(http.StatusCreated, gin.H{"id": o.ID})
+	}
+}
+
+func deriveReference(c *gin.Context) { guard.FromContext(c.Request.Context()).Reference("charge") }
+
+func findOrder(db *gorm.DB) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		var orders []order
+		if err := db.WithContext(c).Find(&orders, 1).Error; err != nil {
+			c.JSON(http.StatusInternalServerError, gin.H{"error": err.Error()})
+			return
+		}
+		c.JSON(http.StatusOK, len(orders) > 0)
 	}
 }
 

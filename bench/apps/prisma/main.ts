@@ -51,6 +51,16 @@ app.post('/unguarded', createUnguarded)
 app.post('/transaction', guard.express({ scope, transaction: guarded }), createInTransaction)
 app.post('/separate', guard.express({ scope }), createUnguarded)
 
+const note = (req: Request): object => ({ kind: 'checkout', order: req.body.order_id })
+app.post('/checkout', guard.express({ scope, transaction: guarded, note, recovers: true }), async (req, res) => {
+  req.claim.reference('charge')
+  await createInTransaction(req, res)
+})
+
+for (const [path, db] of Object.entries({ '/unguarded-read': plain, '/transaction-read': guarded })) {
+  app.get(path, async (_req, res) => { res.json(await db.order.findUnique({ where: { id: 1 } }) !== null) })
+}
+
 app.post('/transaction-floor', async (req, res) => {
   await claimFloorKey(req)
   res.status(201).json(await plain.$transaction(async (tx) => {

@@ -12,7 +12,7 @@ from django.db import connection, models, transaction
 from django.http import HttpRequest, JsonResponse
 from django.test import override_settings
 from django.urls import path
-from payonce.django import Guard
+from payonce.django import Guard, get_claim
 from psycopg.conninfo import conninfo_to_dict
 
 CLAIM = "INSERT INTO floor_keys (key) VALUES (%s)"
@@ -84,6 +84,19 @@ def create_with_separate_floor(request: HttpRequest) -> JsonResponse:
     return response
 
 
+def check_out(request: HttpRequest) -> JsonResponse:
+    get_claim(request).reference("charge")
+    return create_order(request)
+
+
+def find_order(request: HttpRequest) -> JsonResponse:
+    return JsonResponse({"found": Order._default_manager.filter(pk=1).exists()})
+
+
+def write_note(request: HttpRequest) -> dict[str, str]:
+    return {"kind": "checkout", "order": request.META["HTTP_IDEMPOTENCY_KEY"]}
+
+
 def read_user(request: HttpRequest) -> str:
     return str(request.META["HTTP_AUTHORIZATION"])
 
@@ -93,6 +106,9 @@ urlpatterns = [
     path("transaction-floor", create_with_transaction_floor),
     path("separate-floor", create_with_separate_floor),
     path("transaction", guard.route(scope=read_user, transaction=True)(create_order)),
+    path("checkout", guard.route(scope=read_user, transaction=True, note=write_note, recovers=True)(check_out)),
+    path("unguarded-read", find_order),
+    path("transaction-read", find_order),
     path("separate", guard.route(scope=read_user)(create_unguarded)),
 ]
 
@@ -103,4 +119,5 @@ with override_settings(MIDDLEWARE=[]):
 
 
 def app(environ: dict[str, Any], start_response: Any) -> Any:
-    return (guarded_app if environ["PATH_INFO"] in ("/transaction", "/separate") else plain_app)(environ, start_response)
+    is_guarded = environ["PATH_INFO"] in ("/checkout", "/transaction", "/transaction-read", "/separate")
+    return (guarded_app if is_guarded else plain_app)(environ, start_response)

@@ -5,9 +5,10 @@ from collections.abc import AsyncIterator
 from typing import Any
 
 from fastapi import Depends
-from fastapi_shared import Order, dispatch, guard, guarded, peer, plain, read_user
+from fastapi_shared import Order, dispatch, guard, guarded, peer, plain, read_user, write_note
 from idempotency_header_middleware import IdempotencyHeaderMiddleware
 from idempotency_header_middleware.backends import RedisBackend
+from payonce import Claim
 from redis.asyncio import Redis
 from sqlalchemy import make_url
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
@@ -74,6 +75,19 @@ async def create_with_separate_floor(body: dict[str, Any], db: AsyncSession = De
 @guard.route(scope=Depends(read_user), transaction=Depends(get_db))
 async def create_in_transaction(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
     return await insert_order(db, body)
+
+
+@guarded.post("/checkout", status_code=201)
+@guard.route(scope=Depends(read_user), transaction=Depends(get_db), note=Depends(write_note), recovers=True)
+async def check_out(body: dict[str, Any], claim: Claim, db: AsyncSession = Depends(get_db)) -> dict[str, int]:
+    claim.reference("charge")
+    return await insert_order(db, body)
+
+
+@plain.get("/unguarded-read")
+@guarded.get("/transaction-read")
+async def find_order(db: AsyncSession = Depends(get_db)) -> bool:
+    return await db.get(Order, 1) is not None
 
 
 @guarded.post("/separate", status_code=201)

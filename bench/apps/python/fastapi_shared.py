@@ -9,7 +9,8 @@ from starlette.types import Receive, Scope, Send
 
 # Each idempotency middleware gets its own app, so that it does not slow down the routes that it is compared with.
 plain, guarded, peer = FastAPI(), FastAPI(), FastAPI()
-apps = {"/unguarded": plain, "/transaction-floor": plain, "/separate-floor": plain, "/peer": peer}
+apps = dict.fromkeys(["/unguarded", "/unguarded-read", "/transaction-floor", "/separate-floor"], plain)
+apps["/peer"] = peer
 guard = payonce.Guard(os.environ["DATABASE_URL"])
 guard.attach(guarded)
 
@@ -26,6 +27,10 @@ class Order(Base):
 
 def read_user(authorization: str = Header()) -> str:
     return authorization
+
+
+async def write_note(idempotency_key: str = Header()) -> dict[str, str]:
+    return {"kind": "checkout", "order": idempotency_key}
 
 
 async def dispatch(scope: Scope, receive: Receive, send: Send) -> None:

@@ -5,7 +5,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from fastapi import Depends
-from fastapi_shared import Order, dispatch, guard, guarded, plain, read_user
+from fastapi_shared import Order, dispatch, guard, guarded, plain, read_user, write_note
+from payonce import Claim
 from sqlalchemy import create_engine, make_url
 from sqlalchemy.orm import Session
 
@@ -65,6 +66,19 @@ def create_with_separate_floor(body: dict[str, Any], db: Session = Depends(get_d
 @guard.route(scope=Depends(read_user), transaction=Depends(get_db))
 def create_in_transaction(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
     return insert_order(db, body)
+
+
+@guarded.post("/checkout", status_code=201)
+@guard.route(scope=Depends(read_user), transaction=Depends(get_db), note=Depends(write_note), recovers=True)
+def check_out(body: dict[str, Any], claim: Claim, db: Session = Depends(get_db)) -> dict[str, int]:
+    claim.reference("charge")
+    return insert_order(db, body)
+
+
+@plain.get("/unguarded-read")
+@guarded.get("/transaction-read")
+def find_order(db: Session = Depends(get_db)) -> bool:
+    return db.get(Order, 1) is not None
 
 
 @guarded.post("/separate", status_code=201)

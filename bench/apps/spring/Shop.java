@@ -1,5 +1,6 @@
 package shop;
 
+import io.github.payonce.guard.Claim;
 import io.github.payonce.spring.Idempotent;
 import jakarta.persistence.EntityManager;
 import java.net.URI;
@@ -10,6 +11,7 @@ import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.http.HttpStatus;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.support.TransactionTemplate;
+import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.ResponseStatus;
@@ -69,6 +71,20 @@ public class Shop {
     @Idempotent(scope = "getHeader('Authorization')")
     public Map<String, Integer> createSeparately(@RequestBody Map<String, String> body) {
         return commitOrder(body);
+    }
+
+    @PostMapping("/checkout")
+    @Idempotent(scope = "getHeader('Authorization')", transaction = true, recovers = true,
+        note = "{kind: 'checkout', order: #body['order_id']}")
+    public Map<String, Integer> checkOut(@RequestBody Map<String, String> body, Claim claim) {
+        claim.reference("charge");
+        return insertOrder(body);
+    }
+
+    @GetMapping({"/unguarded-read", "/transaction-read"})
+    @ResponseStatus(HttpStatus.OK)
+    public boolean findOrder() {
+        return entities.find(Purchase.class, 1) != null;
     }
 
     private void claimFloorKey(Map<String, String> body) {

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/database/localpg"
 )
@@ -31,18 +32,19 @@ type Counter struct {
 }
 
 // StartCounter starts a second PostgreSQL server from the same binaries as l, under Valgrind. The caller must stop it.
-func (l *Server) StartCounter(ctx context.Context) (*Counter, error) {
+// prepare runs first, at full speed. The server then restarts on another port, so look its databases up with Find.
+func (l *Server) StartCounter(ctx context.Context, prepare func(*Server) error) (*Counter, error) {
 	if _, err := exec.LookPath("valgrind"); err != nil {
 		return nil, errors.New("valgrind is not installed (Debian: `apt-get install valgrind`)")
 	}
 	c := &Counter{Server: &Server{Then: l.Then, dir: filepath.Join(l.dir, "counter")}}
-	if err := c.start(ctx, l); err != nil {
+	if err := c.start(ctx, l, prepare); err != nil {
 		return nil, errors.Join(fmt.Errorf("start PostgreSQL under Valgrind: %w", err), c.Stop(context.WithoutCancel(ctx)))
 	}
 	return c, nil
 }
 
-func (c *Counter) start(ctx context.Context, model *Server) error {
+func (c *Counter) start(ctx context.Context, model *Server, prepare func(*Server) error) error {
 	var programs string
 	err := model.With(ctx, "postgres", func(conn *pgx.Conn) error {
 		return conn.QueryRow(ctx, "SELECT setting FROM pg_catalog.pg_config WHERE name = 'BINDIR'").Scan(&programs)
@@ -60,11 +62,13 @@ func (c *Counter) start(ctx context.Context, model *Server) error {
 		return err
 	}
 	// Turn autovacuum off. It would invalidate cached plans at random times, and replanning would change the counts.
-	options := localpg.Options{DataDir: c.dir, Database: "postgres", BinDir: bin, Settings: map[string]string{"autovacuum": "off"}}
+	options := localpg.Options{
+		DataDir: c.dir, Database: "postgres", BinDir: programs, Settings: map[string]string{"autovacuum": "off"},
+	}
 	if c.cluster, err = localpg.Start(ctx, options); err != nil {
 		return err
 	}
-	return c.With(ctx, "postgres", func(conn *pgx.Conn) error {
+	err = c.With(ctx, "postgres", func(conn *pgx.Conn) error {
 		if _, err := conn.Exec(ctx, createRoles); err != nil {
 			return err
 		}
@@ -72,24 +76,36 @@ func (c *Counter) start(ctx context.Context, model *Server) error {
 		c.countDir = filepath.Dir(c.countDir)
 		return err
 	})
+	if err == nil {
+		err = prepare(c.Server)
+	}
+	if err == nil {
+		err = c.cluster.Stop(ctx)
+	}
+	if err == nil {
+		options.BinDir = bin
+		c.cluster, err = localpg.Start(ctx, options)
+	}
+	return err
 }
 
-// Count returns how many instructions a connection's backend runs outside the kernel while the given function runs.
-func (c *Counter) Count(ctx context.Context, conn *pgx.Conn, work func() error) (int64, error) {
-	if _, err := c.takeCount(ctx, conn); err != nil {
+// Count returns how many instructions a backend runs outside the kernel while the given function runs. The pool must
+// have one connection.
+func (c *Counter) Count(ctx context.Context, pool *pgxpool.Pool, work func() error) (int64, error) {
+	if _, err := c.takeCount(ctx, pool); err != nil {
 		return 0, err
 	}
 	if err := work(); err != nil {
 		return 0, err
 	}
-	return c.takeCount(ctx, conn)
+	return c.takeCount(ctx, pool)
 }
 
 var countSummary = regexp.MustCompile(`(?m)^summary: (\d+)$`)
 
-func (c *Counter) takeCount(ctx context.Context, conn *pgx.Conn) (int64, error) {
+func (c *Counter) takeCount(ctx context.Context, pool *pgxpool.Pool) (int64, error) {
 	var pid int
-	if err := conn.QueryRow(ctx, "SELECT pg_catalog.pg_backend_pid()").Scan(&pid); err != nil {
+	if err := pool.QueryRow(ctx, "SELECT pg_catalog.pg_backend_pid()").Scan(&pid); err != nil {
 		return 0, fmt.Errorf("end a count of instructions: %w", err)
 	}
 	files, _ := filepath.Glob(filepath.Join(c.countDir, fmt.Sprintf("count.%d.*", pid))) // The pattern is valid.

@@ -195,10 +195,15 @@ func (l *Server) EmptyDatabase(ctx context.Context, name string) (*DB, error) {
 	if err != nil {
 		return nil, err
 	}
+	return l.Find(name), nil
+}
+
+// Find returns an existing database.
+func (l *Server) Find(name string) *DB {
 	return &DB{
 		server: l, Name: name, URL: l.urlOf(name, nil),
 		AppURL: l.urlOf(name, url.UserPassword(appRole, appPassword)),
-	}, nil
+	}
 }
 
 // Database creates a migrated database, and adds the table that the unguarded handler writes to.

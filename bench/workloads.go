@@ -1,0 +1,112 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/bench/internal/guardops"
+	"github.com/payonce/payonce/internal/guard"
+)
+
+// workload is a kind of request whose instructions are counted. Each of its calls commits by itself.
+type workload struct {
+	Name string
+	// goal is the highest ratio to comparedRelease that meets the project's goal.
+	goal     float64
+	isReplay bool
+	send     func(w workload, ctx context.Context, pool *pgxpool.Pool, key uuid.UUID) error
+}
+
+// The order matters: each replay reuses the keys that the workload before it completed.
+var workloads = []workload{
+	{Name: "new key in the safe checkout", goal: 0.7, send: packageCalls{true, true}.send},
+	{Name: "replay in the safe checkout", goal: 1, send: packageCalls{true, true}.send, isReplay: true},
+	{Name: "new key with `transaction`", goal: 1, send: packageCalls{inTransaction: true}.send},
+	{Name: "replay with `transaction`", goal: 1, send: packageCalls{inTransaction: true}.send, isReplay: true},
+	{Name: "new key without `transaction`", goal: 1, send: packageCalls{}.send},
+	{Name: "replay without `transaction`", goal: 1, send: packageCalls{}.send, isReplay: true},
+	{Name: "new key with `start` and `finish`", goal: 0.85, send: workload.callPair},
+	{Name: "replay with `start`", goal: 1, send: workload.callPair, isReplay: true},
+	{Name: "charge through the payment API", goal: 0.92, send: workload.callPaymentAPI},
+}
+
+const (
+	workloadScope  = "bench"
+	workloadTarget = "POST /v1/charges"
+)
+
+// packageCalls are the SQL calls that a package makes for one request. The safe checkout has a note, and recovers.
+type packageCalls struct{ inTransaction, isCheckout bool }
+
+func (c packageCalls) send(w workload, ctx context.Context, pool *pgxpool.Pool, key uuid.UUID) error {
+	const (
+		openSQL = `SELECT outcome, body, fence
+  FROM guard.open_request_with_note($1, $2, $3, $4, NULL, $5, $6, $7, $8, $9, $10, $11)`
+		completeSQL = "SELECT guard.complete_request($1, $2, $3::text::bigint, $4, $5::text::jsonb, $6, $7)"
+	)
+	hash, response := sha256.Sum256(key[:]), guardops.Response()
+	var schema, note any
+	if c.inTransaction {
+		schema = "public"
+	}
+	if c.isCheckout {
+		note = `{"kind": "checkout", "order": "` + key.String() + `"}`
+	}
+	var outcome, fence string
+	var stored []byte
+	err := pool.QueryRow(ctx, openSQL, workloadScope, key.String(), workloadTarget, hash[:], key[:], c.isCheckout,
+		c.inTransaction, guardops.Lease.Seconds(), guardops.TTL.Seconds(), schema, note).Scan(&outcome, &stored, &fence)
+	switch {
+	case err != nil:
+		return err
+	case w.isReplay && outcome == "replay" && bytes.Equal(stored, response.Body):
+		return nil
+	case w.isReplay || outcome != "claimed":
+		return fmt.Errorf("the claim returned %s with the body %q", outcome, stored)
+	}
+	headers, err := guard.EncodeHeaders(response.Headers)
+	if err != nil {
+		return err
+	}
+	err = pool.QueryRow(ctx, completeSQL, workloadScope, key.String(), fence, response.Status, headers, response.Body,
+		c.inTransaction).Scan(&outcome)
+	if err == nil && outcome != "completed" {
+		return fmt.Errorf("storing the response returned %s", outcome)
+	}
+	return err
+}
+
+func (w workload) callPair(ctx context.Context, pool *pgxpool.Pool, key uuid.UUID) error {
+	want := pairResponse{http.StatusCreated, `{"Content-Type": "application/json"}`, string(guardops.Response().Body)}
+	got, hasRun, err := runPair(ctx, pool, key.String(), body(key.String(), 1000), want)
+	if err == nil && (hasRun == w.isReplay || got.status != want.status || got.body != want.body) {
+		return fmt.Errorf("the pair returned %v, and the work ran: %t", got, hasRun)
+	}
+	return err
+}
+
+// callPaymentAPI makes the two calls of a charge that succeeds at once.
+func (workload) callPaymentAPI(ctx context.Context, pool *pgxpool.Pool, _ uuid.UUID) error {
+	service, err := newService(pool, 1)
+	if err != nil {
+		return err
+	}
+	return chargeOrder(service)(ctx, 0, 0)
+}
+
+func (w workload) callFloor(ctx context.Context, pool *pgxpool.Pool, key uuid.UUID) error {
+	if w.isReplay {
+		return pool.QueryRow(ctx, "SELECT body FROM floor_keys WHERE key = $1", key.String()).Scan(new([]byte))
+	}
+	if _, err := pool.Exec(ctx, "INSERT INTO floor_keys (key) VALUES ($1)", key.String()); err != nil {
+		return err
+	}
+	_, err := pool.Exec(ctx, "UPDATE floor_keys SET body = $2 WHERE key = $1", key.String(), guardops.Response().Body)
+	return err
+}
