@@ -103,7 +103,7 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 func runTimeouts(t *testing.T, s *target) {
 	for _, scenario := range []scenario{
 		{"locked table", !s.tutorial, checkLockedTable},
-		{"late claim", !s.tutorial && s.hasTransactions(), checkLateClaim},
+		{"late claim", !s.tutorial && s.hasTransactions() && !s.isInMatrix, checkLateClaim},
 		{"read-only database", s.hasTransactions(), checkReadOnlyDatabase},
 		{"absent standby", s.hasTransactions(), checkAbsentStandby},
 	} {

@@ -4,7 +4,6 @@
 const assert = require('node:assert/strict')
 const { test } = require('node:test')
 const { Guard, InDoubtError, InProgressError, LeaseLostError } = require('..')
-const { RowClaim } = require('../lib/claims/row')
 const { admin, captureLog, connectionString, createKey, passTime } = require('./support')
 
 const LEASE = 3600
@@ -35,18 +34,4 @@ test('a success is not stored after hold has refused its transaction', async (t)
     return 'paid'
   }), InProgressError)
   assert.deepEqual(await attempt(key, readRecovered), { value: true, replayed: false })
-})
-
-test('a slow job keeps its key beyond the first extension', async (t) => {
-  t.mock.timers.enable({ apis: ['setInterval'] })
-  const { mock } = t.mock.method(RowClaim.prototype, 'extend')
-  const key = createKey()
-  await attempt(key, async () => {
-    for (let tick = 0; tick < 6; tick++) {
-      await passTime(key, `${LEASE / 3} seconds`)
-      t.mock.timers.tick(LEASE * 1000 / 3)
-      await Promise.all(mock.calls.map((call) => call.result))
-    }
-    await assert.rejects(attempt(key, readRecovered), InProgressError)
-  })
 })

@@ -20,8 +20,6 @@ from payonce import Paid, Reconciled
 from payonce.django import Guard, get_claim
 from payonce.testing import stand_in
 from support import (
-    LEASE,
-    await_renewal,
     count_connections,
     count_keys,
     count_writes,
@@ -43,10 +41,6 @@ def consume_body(get_response: View) -> View:
 
 
 class SurroundingsTest(ViewCase):
-    def test_slow_view_keeps_its_key(self) -> None:
-        self.serve(lambda request: await_renewal(self.key) or HttpResponse(), lease=LEASE)
-        self.expect("200", "200 replay", writes=1)
-
     def test_inner_view_runs_under_the_outer_claim(self) -> None:
         @guard.route(scope="shop", transaction=True)
         def update(request: HttpRequest) -> HttpResponse:

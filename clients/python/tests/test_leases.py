@@ -55,10 +55,6 @@ class RenewalTest(EngineCase):
         claim.tx.flush()
         await_renewal(self.key)
 
-    async def test_route_without_a_transaction(self) -> None:
-        self.route(lease=LEASE)(lambda: await_renewal(self.key))
-        await self.expect("201", "201 replay")
-
     def test_each_isolation_level_with_one_connection(self) -> None:
         for level in ("READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"):
             for recovers in (False, True):

@@ -114,15 +114,6 @@ func TestRetryAfterACrashIsRecovered(t *testing.T) {
 	})
 }
 
-func TestReadOnlyDatabaseRunsNoHandler(t *testing.T) {
-	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
-		f.guard.SetClaimTimeout(200 * time.Millisecond)
-		if got := f.send(f.serve(f.refuse, open(1, "default_transaction_read_only", "on").join), f.key); got != unavailable {
-			f.t.Errorf("got %q", got)
-		}
-	})
-}
-
 // The synchronous standby does not exist, so commits hang until the test cancels their wait. They are then committed
 // on the primary only, and a failover could lose them. Both a new request and a replay must therefore get 503.
 func TestStandbyMustConfirmClaimsAndReplays(t *testing.T) {

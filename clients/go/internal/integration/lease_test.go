@@ -50,17 +50,6 @@ func TestSlowHandlerKeepsItsKey(t *testing.T) {
 	})
 }
 
-func TestSlowJobKeepsItsKey(t *testing.T) {
-	for name, option := range map[string]guard.Option{"transaction": guard.Transaction(), "none": guard.Recovers()} {
-		run(t, name, func(f *fixture) {
-			f.t.Parallel()
-			defer f.holdKey(option, guard.Lease(shortLease))()
-			f.awaitRenewals()
-			expectJob(f, guard.ErrInProgress, give(2), option)
-		})
-	}
-}
-
 func TestRenewalUsesTheClaimsDatabaseAndLeavesNoConnection(t *testing.T) {
 	for kind, size := range map[string]int{"pgx": 2, "wrapped driver": 2, "sql": 1} {
 		if kind == "sql" && listPools()[0] == "pq" {

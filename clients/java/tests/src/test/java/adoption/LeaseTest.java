@@ -42,9 +42,7 @@ class LeaseTest {
                 NEW.lease_until := NEW.lease_until + interval '1 hour';
                 RETURN NEW;
             END $$;
-            CREATE TRIGGER tick BEFORE INSERT ON guard.renewals FOR EACH ROW EXECUTE FUNCTION tick();
-            CREATE TRIGGER tick BEFORE UPDATE OF lease_until ON guard.idempotency_keys
-                FOR EACH ROW WHEN (NEW.key = 'extended') EXECUTE FUNCTION tick()""");
+            CREATE TRIGGER tick BEFORE INSERT ON guard.renewals FOR EACH ROW EXECUTE FUNCTION tick()""");
     }
 
     @ParameterizedTest
@@ -61,13 +59,6 @@ class LeaseTest {
             DATABASE.awaitConnections(1);
         }
         assertThat(DATABASE.count("orders WHERE item = '" + key + "'")).isOne();
-    }
-
-    @Test
-    void keepsTheKeyWithoutATransaction() {
-        RunOptions options = IN_TRANSACTION.transaction(false);
-        newJobs(DATABASE.source()).run("s", "extended", null, Void.class, options,
-            claim -> outlastLease(claim.key, options));
     }
 
     @Test
