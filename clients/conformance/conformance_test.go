@@ -103,11 +103,11 @@ func runScenarios(t *testing.T, s *target, server *pgtest.Instance) {
 func runTimeouts(t *testing.T, s *target) {
 	for _, scenario := range []scenario{
 		{"locked table", !s.tutorial, checkLockedTable},
-		{"late claim", !s.tutorial && s.hasTransactions() && !s.isInMatrix, checkLateClaim},
+		{"late claim", !s.tutorial && s.hasTransactions(), checkLateClaim},
 		{"read-only database", s.hasTransactions(), checkReadOnlyDatabase},
 		{"absent standby", s.hasTransactions(), checkAbsentStandby},
 	} {
-		if scenario.applies {
+		if scenario.applies && !slices.Contains(s.without, scenario.name) {
 			t.Run(scenario.name, func(t *testing.T) { scenario.run(t, s) })
 		}
 	}

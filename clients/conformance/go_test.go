@@ -16,10 +16,9 @@ import (
 func listGoTargets() []*target {
 	own := []scenario{{"Go", true, checkGo}, {"header bytes", true, checkGoHeaderBytes}}
 	return []*target{
-		{
-			name: "go", runtime: "go", short: true, isInMatrix: true, environments: true, trips: promisedTrips,
-			own: append([]scenario{{"released program", true, checkReleasedGo}}, own...),
-		},
+		{name: "go", runtime: "go", short: true, environments: true, trips: promisedTrips, own: append([]scenario{
+			{"released program", true, checkReleasedGo},
+		}, own...)},
 		{name: "go-pgbouncer", runtime: "go", pooled: true, trips: promisedTrips, env: []string{"PGBOUNCER=1"}, own: own},
 		{name: "go-legacy", runtime: "go", legacy: true, own: own},
 		{name: "go-nethttp-pgx", runtime: "go/nethttp", tutorial: true, environments: true},

@@ -16,7 +16,10 @@ import (
 
 func listNodeTargets() []*target {
 	targets := []*target{
-		{name: "express5", runtime: "node", short: true, isInMatrix: true, environments: true, trips: promisedTrips},
+		{
+			name: "express5", runtime: "node", short: true, environments: true, trips: promisedTrips,
+			without: []string{"late claim"}, // The fault matrix has it for this stack.
+		},
 		{name: "express4", runtime: "node", pooled: true, trips: promisedTrips, env: []string{"EXPRESS=express4"}},
 		{name: "express5-legacy", runtime: "node", legacy: true},
 	}

@@ -49,8 +49,6 @@ type target struct {
 	pooled bool
 	// tutorial is set for the apps in frameworks/. Their routes and scenarios differ from those of the apps in apps/.
 	tutorial bool
-	// isInMatrix means that the fault matrix has an app with the same package and driver, which owns network faults.
-	isInMatrix bool
 	// short marks the targets that also run with -short.
 	short bool
 	// environments makes the target also run runEnvironments. It is set for one target of each app.

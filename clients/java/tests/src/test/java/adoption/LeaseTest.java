@@ -32,7 +32,7 @@ class LeaseTest {
     private static final RunOptions IN_TRANSACTION = RunOptions.defaults().lease(LEASE).transaction(true);
     private static final Database DATABASE = Database.createWithGuard();
 
-    /** Counts renewals and extensions, and makes each last an hour, so that a pause of the machine ends no lease. */
+    /** Counts renewals, and makes each last an hour, so that a pause of the machine ends no lease. */
     @BeforeAll
     static void watchRenewals() {
         DATABASE.jdbc().execute("""
