@@ -2,6 +2,7 @@
 
 import os
 import uuid
+from importlib.metadata import version
 from typing import Any
 from unittest.mock import patch
 
@@ -16,6 +17,8 @@ COUNT_PREPARED = "SELECT count(*) FROM pg_prepared_statements WHERE statement ~ 
 
 class PreparingTest(AppTest):
     def open_session(self) -> Session:
+        if version("sqlalchemy").startswith("1."):
+            self.skipTest("SQLAlchemy 1.4 has no dialect for psycopg 3")
         engine = create_engine(with_driver("psycopg"), pool_size=1, max_overflow=0)
         self.addCleanup(engine.dispose)
         self.addCleanup((session := Session(engine)).close)
@@ -40,16 +43,43 @@ class PreparingTest(AppTest):
         with patch("psycopg.ConnectionInfo.backend_pid", 0):  # a pooler makes up the process ID
             self.assertEqual(run_jobs(), [0] * 12)
 
-    def test_nothing_is_prepared_while_rollbacks_would_deallocate_it(self) -> None:
-        session = self.open_session()
-        for _ in range(12):
-            self.assertEqual(self.count_prepared(session), 0)
-            session.execute(text("SELECT 1"))
-            session.rollback()
-        self.assertEqual([self.count_prepared(session) for _ in range(7)][-1], 2)
-        session.execute(text("SELECT 1"))
+    def read(self, session: Session, times: int = 1) -> list[Any]:
+        """Makes a read-only request, and returns when each of the guard's statements was prepared."""
+        query = text("SELECT prepare_time FROM pg_prepared_statements WHERE statement ~ 'guard[.]'")
+        found = [session.scalars(query).all() for _ in range(times)]
         session.rollback()
-        self.assertEqual([self.count_prepared(session) for _ in range(2)], [0, 0])
+        return list(found[0])
+
+    def test_claim_stays_prepared_between_read_only_requests(self) -> None:
+        session, seen = self.open_session(), []
+        for _ in range(12):
+            self.count_prepared(session)
+            seen.append(self.read(session))
+        self.assertEqual((len(seen[5]), seen[5]), (1, seen[-1]))
+
+    def test_claim_is_prepared_again_after_psycopg_has_deallocated_it(self) -> None:
+        session = self.open_session()
+        for _ in range(2):
+            self.assertEqual([self.count_prepared(session) for _ in range(12)][-1], 2)
+            self.read(session, times=7)
+            self.assertEqual((self.read(session), self.count_prepared(session)), ([], 1))
+
+    def test_statements_that_psycopg_does_not_account_for_fail_no_claim(self) -> None:
+        def deallocate() -> None:
+            session.execute(text("DEALLOCATE ALL"))
+
+        def overflow_cache() -> None:  # psycopg drops one statement, and leaves the guard's
+            raw = session.connection().connection.driver_connection
+            raw.prepared_max = 1
+            for number in range(2):
+                raw.execute(f"SELECT {number}", prepare=True)
+
+        for disturb in (deallocate, overflow_cache):
+            session = self.open_session()
+            self.assertEqual([self.count_prepared(session) for _ in range(5)][-1], 1)
+            disturb()
+            session.commit()
+            self.assertEqual([self.pay(session, lambda claim: "paid") for _ in range(8)], ["paid"] * 8)
 
     def test_warm_connection_needs_no_cursor(self) -> None:
         session = self.open_session()

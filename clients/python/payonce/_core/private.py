@@ -79,6 +79,8 @@ class PsycopgInternals(NamedTuple):
     """The names of the statements that psycopg has prepared, by their text and types. A rollback empties it."""
     uses: Any
     """How often each other statement has run since then."""
+    count_dropped: Callable[[], int]
+    """Returns how many statements psycopg has prepared and no longer has."""
     lock: Any
     wait: Any
     execute: Any
@@ -94,10 +96,13 @@ def find_psycopg_internals(connection: Any) -> PsycopgInternals | None:
         return None
     try:
         prepared = connection._prepared
-        return PsycopgInternals(
-            prepared._names, prepared._counts, connection.lock, connection.wait,
+        internals = PsycopgInternals(
+            prepared._names, prepared._counts, lambda: prepared._prepared_idx - len(prepared._names),
+            connection.lock, connection.wait,
             import_module("psycopg.generators").execute, import_module("psycopg.errors").error_from_result,
         )
+        internals.count_dropped()
+        return internals
     except (AttributeError, ImportError):
         return None
 

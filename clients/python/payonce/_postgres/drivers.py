@@ -211,7 +211,8 @@ class Psycopg(Link):
     def _choose_preparing(self) -> bool | None:
         """Returns psycopg's argument prepare. None lets psycopg wait until a statement has run several times.
 
-        That suits the application's connections: a rollback, as after a read-only request, deallocates every statement.
+        That suits the application's connections, where a rollback, as after a read-only request, deallocates all that
+        psycopg has prepared. Outside a transaction, a Wire then prepares the statement itself.
         """
         if self._is_own:
             return bool(self._prepares) and self.raw.prepare_threshold is not None

@@ -3,8 +3,9 @@
 psycopg still converts the values, and waits for the socket and for cancellations.
 """
 
-import secrets
+import hashlib
 from collections.abc import Generator, Sequence
+from dataclasses import dataclass, field
 from importlib import import_module
 from typing import Any
 
@@ -15,7 +16,17 @@ Steps = Generator[Any, Any, list[Any]]
 """Work for psycopg's method wait. It returns libpq's results."""
 _FATAL_ERROR = 7  # libpq's result status
 _SQLSTATE = ord("C")
-_STALE_STATEMENT = (b"26000", b"0A000")  # it was deallocated, or its result type has changed
+_UNEXPECTED_STATEMENT = (b"26000", b"42P05", b"0A000")  # it is missing, exists already, or has a new result type
+
+
+@dataclass
+class _OwnStatements:
+    """The statements that the guard has prepared on one of the application's connections."""
+
+    names: dict[Any, bytes] = field(default_factory=dict)
+    dropped: int = 0
+    """How many statements psycopg had dropped when these were prepared."""
+    is_reliable: bool = True
 
 
 def open_wire(raw: Any) -> "Wire | None":
@@ -30,6 +41,7 @@ class Wire:
         self._raw, self._conn, self.internals = raw, raw.pgconn, internals
         self._adapt = import_module("psycopg.adapt")
         self._transformers: dict[str, Any] = {}
+        self._own: _OwnStatements = vars(raw).setdefault("_payonce_statements", _OwnStatements())
 
     def plan(self, call: Call, script: Sequence[str], prepares: bool | None) -> Steps | None:
         """Plans a call, and the statements that follow it in the same round trip.
@@ -41,12 +53,13 @@ class Wire:
         if not (transformer := self._transformers.get(statement)):
             transformer = self._transformers[statement] = self._adapt.Transformer(self._raw)
         values = transformer.dump_sequence(args, [self._adapt.PyFormat.AUTO] * len(args))
-        query, formats, name = (statement.encode(), transformer.types or ()), transformer.formats, None
+        query, formats = (statement.encode(), transformer.types or ()), transformer.formats
         names, uses, threshold = self.internals.names, self.internals.uses, self._raw.prepare_threshold
+        if prepares is None and not script and self._own.is_reliable:
+            return self._send_own(query, values, formats)
         if prepares is False or threshold is None:
-            if prepares is not False and not script:
-                return self._send_own(query, values, formats)
-        elif name := names.get(query):
+            return self._send(None, query, values, formats, script)
+        if name := names.get(query):
             names.move_to_end(query)
         elif prepares or uses.get(query, 0) >= threshold:
             return None
@@ -74,24 +87,25 @@ class Wire:
         return results
 
     def _send_own(self, query: Any, values: Any, formats: Any) -> Steps:
-        """Prepares a call on a connection on which psycopg prepares nothing, and so keeps no track of statements.
+        """Prepares a call without telling psycopg, which would deallocate it at the next rollback.
 
-        The application may have deallocated the statement. The call is then sent again, and no later one is prepared.
+        If the statement is not as expected, the call is sent again, and the connection is left to psycopg's policy.
         That would not work inside a transaction, which the error would abort.
         """
-        state = vars(self._raw)
-        if (names := state.setdefault("_payonce_names", {})) is not None:
-            if query not in names:
-                name = b"payonce_" + secrets.token_hex(8).encode()
-                self._conn.send_prepare(name, query[0], param_types=query[1])
-                results: list[Any] = yield from self.internals.execute(self._conn)
-                if results[0].status == _FATAL_ERROR:
-                    return results
-                names[query] = name
-            results = yield from self._send(names[query], query, values, formats)
-            if results[0].error_field(_SQLSTATE) not in _STALE_STATEMENT:
-                return results
-            state["_payonce_names"] = None
+        own, results = self._own, []
+        if own.dropped != (dropped := self.internals.count_dropped()):  # psycopg has deallocated all statements
+            own.names, own.dropped = {}, dropped
+        if query not in own.names:
+            name = b"payonce_" + hashlib.sha256(repr(query).encode()).hexdigest()[:32].encode()
+            self._conn.send_prepare(name, query[0], param_types=query[1])
+            results = yield from self.internals.execute(self._conn)
+            if results[0].status != _FATAL_ERROR:
+                own.names[query] = name
+        if query in own.names:
+            results = yield from self._send(own.names[query], query, values, formats)
+        if results[0].error_field(_SQLSTATE) not in _UNEXPECTED_STATEMENT:
+            return results
+        own.is_reliable = False
         return (yield from self._send(None, query, values, formats))
 
     def read_row(self, call: Call, results: list[Any]) -> Row:
