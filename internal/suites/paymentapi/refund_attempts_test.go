@@ -254,3 +254,15 @@ func TestRefundAmountThatStripeCannotTakeIsABadRequest(t *testing.T) {
 	}
 	require.Equal(t, 2, p.calls("refund"))
 }
+
+func TestQueuedRefundIsNotSentAfterARepaymentOfAnotherAmount(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, wechatQR)
+	p.complete()
+	p.expect(p.refund("k1", "r1"), http.StatusCreated)
+	p.deliver(p.takeWebhooks())
+	p.expect(p.post("/v1/refunds", "k2", refundBody("order1", "r2", 700)), http.StatusCreated, "status", "pending")
+	require.Equal(t, "recorded", p.recordRepayment("transfer-1", 690).Outcome)
+	p.advance(61 * time.Second)
+	p.expectLedger("charge 1000", "refund 300")
+}
