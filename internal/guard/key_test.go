@@ -35,7 +35,7 @@ func TestJoinedCopiesAreAKeyWhileTheyAreStored(t *testing.T) {
 	t.Parallel()
 	c := newPairCaller(t)
 	resolve := func(scope any) any { return c.query("SELECT guard.resolve_key($1, 'k, k') AS key", scope)["key"] }
-	const expire = "UPDATE guard.idempotency_keys SET lease_until = locked_at, expires_at = clock_timestamp()"
+	const expire = "UPDATE guard.idempotency_keys SET lease_until = locked_at, expires_at = locked_at"
 	claim := c.start(`"k, k"`)
 	require.Equal(t, "k", resolve("another scope"))
 	require.Equal(t, "k, k", resolve(nil), "a null scope must not reach the table on Citus")
