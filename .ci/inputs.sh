@@ -9,8 +9,8 @@ dependency_lists='(go\.mod|pom\.xml|requirements[^/]*\.txt|-packages\.txt|instal
 # Prints the paths that cannot affect a step. It fails for a step that must always run.
 list_ignored() {
     case $1 in
-    unit | server) printf '%s\n' "${packages[@]}" ;;
-    suites | race | simulation) printf '%s\n' "${packages[@]}" "${prose[@]}" ;;
+    unit | server | race) printf '%s\n' "${packages[@]}" ;;
+    suites | simulation) printf '%s\n' "${packages[@]}" "${prose[@]}" ;;
     go | java | node | python) printf '%s\n' "${packages[@]}" "${prose[@]}" | grep -vx "clients/$1" ;;
     matrix) printf '%s\n' "${prose[@]}" ;;
     examples | lint | quickstart) ;;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs one tier of the Go tests. Further arguments are packages, to run a part of the tier.
-# docs/contributing.md describes the tiers.
+# The tiers whose names end in -except take the packages to leave out. docs/contributing.md describes the build tags.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 tier=${1:-}
@@ -96,8 +96,8 @@ case $tier in
 fast)
     if [ $# = 0 ]; then run_kept "${mission[@]}"; else run_tests "$@"; fi
     ;;
-unit)
-    # Here, the arguments are packages to leave out.
+fast-except)
+    # It also leaves out the packages of `make test`.
     run_tests ./cmd/pspsim || failed=1
     # shellcheck disable=SC2046 # a list of import paths
     run_kept $(go list ./... | grep -Fxf <(list_packages_except ./cmd/pspsim "${mission[@]}" "$@"))
@@ -167,7 +167,7 @@ citus)
     PAYONCE_TEST_SOURCE=citus run_tests -tags citus -p 2 -skip "^($names)\$" "$@"
     ;;
 *)
-    echo "usage: $0 fast|unit|slow|slow-except|go|java|node|python|nightly|race|other-race|pooler|matrix|simulation|long-simulation|citus [PACKAGE...]" >&2
+    echo "usage: $0 fast|fast-except|slow|slow-except|go|java|node|python|nightly|race|other-race|pooler|matrix|simulation|long-simulation|citus [PACKAGE...]" >&2
     exit 2
     ;;
 esac
