@@ -167,12 +167,13 @@ func (a *runningApp) newOperation(route string) *load.Op {
 }
 
 // newMixedOperation returns an operation that reads an order, and then sends a new key to a route. Both requests are
-// timed, because the guard's prepared statements can also slow the first one down.
+// timed, because the guard's prepared statements can also slow the first one down. The query "mixed" lets an app use
+// a second pool, so that these reads do not disturb its other routes.
 func (a *runningApp) newMixedOperation(name, route string) *load.Op {
-	write := a.client.postNew("/"+route, "", body)
+	write := a.client.postNew("/"+route+"?mixed", "", body)
 	name = nameOperation(a.Name, a.version.prefix+name)
 	return load.NewOp(name, func(ctx context.Context, client int, number int64) error {
-		got := a.client.client.Get(ctx, "/"+route+"-read")
+		got := a.client.client.Get(ctx, "/"+route+"-read?mixed")
 		if err := (answer{status: got.Status, body: []byte(got.Body)}).expect(got.Err, http.StatusOK, "", nil); err != nil {
 			return err
 		}

@@ -56,7 +56,7 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 				add("frameworks", report.AddedName(f.compare(m.Floor).operation, 50), at.Name, "ms", float64(i+k)/10)
 			}
 		}
-		for rival, ratio := range map[string]float64{"0.6.0 transaction": 0.55 + 0.1*float64(i), routeIdempot: 1} {
+		for rival, ratio := range map[string]float64{"0.7.0 transaction": 0.55 + 0.1*float64(i), routeIdempot: 1} {
 			add("frameworks", f.nameRatio(routeTransaction, rival), backToBack.Name, "×", ratio)
 		}
 	}

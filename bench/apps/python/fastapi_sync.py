@@ -4,7 +4,7 @@ import os
 from collections.abc import Iterator
 from typing import Any
 
-from fastapi import Depends
+from fastapi import Depends, Request
 from fastapi_shared import Order, dispatch, guard, guarded, plain, read_user, write_note
 from payonce import Claim
 from sqlalchemy import create_engine, make_url
@@ -14,11 +14,13 @@ CLAIM = "INSERT INTO floor_keys (key) VALUES (%s)"
 STORE = "UPDATE floor_keys SET body = %s WHERE key = %s"
 
 app = dispatch
-engine = create_engine(make_url(os.environ["DATABASE_URL"]).set(drivername="postgresql+psycopg"))
+url = make_url(os.environ["DATABASE_URL"]).set(drivername="postgresql+psycopg")
+# A read ends with a rollback, which makes psycopg deallocate its statements. So mixed traffic has its own engine.
+engines = {b"": create_engine(url), b"mixed": create_engine(url)}
 
 
-def get_db() -> Iterator[Session]:
-    with Session(engine) as db:
+def get_db(request: Request) -> Iterator[Session]:
+    with Session(engines[request.scope["query_string"]]) as db:
         yield db
 
 
