@@ -13,9 +13,10 @@ list_ignored() {
     suites | simulation) printf '%s\n' "${packages[@]}" "${prose[@]}" ;;
     go | java | node | python) printf '%s\n' "${packages[@]}" "${prose[@]}" | grep -vx "clients/$1" ;;
     matrix) printf '%s\n' "${prose[@]}" ;;
-    examples | lint | quickstart) ;;
+    examples | lint | quickstart) return ;;
     *) return 1 ;;
     esac
+    echo bench
 }
 
 # Prints the path of the file that records a step's success with the current inputs.
