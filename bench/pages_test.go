@@ -5,6 +5,7 @@ package main
 import (
 	"encoding/xml"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -45,14 +46,16 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	}
 	for i, u := range usages {
 		for j, at := range paces {
-			add("latency", report.AddedName(nameOperation(u.Name, routeNewKey), 50), at.Name, "ms", 0.55+0.2*float64(i)+2*float64(j))
-			add("latency", report.AddedName(u.compare(routeFloor).operation, 50), at.Name, "ms", 0.3)
+			add("latency", report.AddedName(nameOperation(u.Name, routeNewKey), 50), at.Name, "ms", 0.35+0.2*float64(i)+2*float64(j))
+			if u.Name == waySQL {
+				add("latency", report.AddedName(u.compare(routeFloor).operation, 50), at.Name, "ms", 0.3)
+			}
 		}
 	}
 	for i, f := range frameworks {
 		for j, at := range paces {
-			for k, m := range modes {
-				add("frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name, "ms", 0.55+0.1*float64(i)+float64(j)+0.4*float64(k))
+			for k, m := range slices.Concat(modes[1:], modes[:1]) {
+				add("frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name, "ms", 0.55+0.1*float64(i)+float64(j)+0.4*float64(k%2))
 				add("frameworks", report.AddedName(f.compare(m.Floor).operation, 50), at.Name, "ms", float64(i+k)/10)
 			}
 		}
@@ -70,26 +73,28 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	files, err := renderFiles(r, resultsFolder+"/run", os.DirFS(".."))
 	require.NoError(t, err)
 	for _, want := range []string{
-		"| Django | – | 1.75 ms (1.65 to 1.85) | 1 / 1 | 2.15 ms (2.05 to 2.25) | – |",
+		"| Django | – | 1.75 ms (1.65 to 1.85) | – | 1.75 ms (1.65 to 1.85) | 1 / 1 | 2.15 ms (2.05 to 2.25) | – |",
 		"| proxy | 0.75 ms (0.65 to 0.85) | – | 2.75 ms (2.65 to 2.85) | – |",
 	} {
 		require.Contains(t, files[documentFile], want)
 	}
 	for _, want := range []string{
 		// 1.95 ms does not count as below the goal of 2 ms, because its confidence interval extends to 2.05 ms.
-		"| added p50 in ms: Java | < 2 | 0.95–2.35 | met in 2 of 4, and 1 within the noise |",
+		"| added p50 in ms: Java | < 2 | 0.95–2.35 | met in 3 of 6, and 2 within the noise |",
 		"| added p50 in ms: proxy | < 2 | 0.75–2.75 | met in 1 of 2 |",
-		"added p50 ÷ 0.6.0 | ≤ 0.9 | 0.55–1.05 | met in 3 of 24, and 2 within the noise |",
-		"new key ÷ 0.6.0 | ≤ 0.8 | 0.50–0.50 | met in 1 of 2 |",
-		"÷ idempot-js on PostgreSQL | < 1 | 1.00–1.00 | met in 0 of 4, and 1 within the noise |",
+		"| Django with `transaction`: added p50 ÷ 0.7.0 | ≤ 0.75 | 0.75–0.75 | met in 0 of 2, and 1 within the noise |",
+		"| every other time and count ÷ 0.7.0 | ≤ 1 | 0.85–1.05 | met in 1 of 36, and 2 within the noise |",
+		"new key in the safe checkout ÷ 0.7.0 | ≤ 0.7 | 0.50–0.50 | met in 1 of 1 |",
+		"÷ idempot-js on PostgreSQL | < 1 | 1.00–1.00 | met in 0 of 6, and 1 within the noise |",
 		"the textbook's SQL | ≥ 1 | 1.40 × (1.30 to 1.50) | met |",
-		"| Django | back to back | – | 0.75 ms (0.65 to 0.85): met | 0.20 ms | 0.75 × (0.65 to 0.85): met |",
-		"| Express with Prisma | back to back | – | 1.00 × (0.90 to 1.10) | – |",
-		"| new key with `transaction` | 412,000 | – |",
+		"| Django | back to back | – | 0.75 ms (0.65 to 0.85): met | 0.20 ms | 0.75 × (0.65 to 0.85): met, within the noise |",
+		"| Express with Prisma | back to back | – | – | 1.00 × (0.90 to 1.10) | – |",
+		"| new key in the safe checkout | 412,000 | – |",
 	} {
 		require.Contains(t, files[detailsFile], want)
 	}
 	require.Contains(t, files["README.md"], "| Python | 1.15 | 0.30 | 2.15 | 0.30 | only back to back |")
+	require.Contains(t, files["README.md"], "| payment API: the guard's share | 1.15 | – | 3.15 | – | only back to back |")
 	require.Contains(t, files["README.zh-CN.md"], "| 代理 | 0.75 | 0.30 | 2.75 | 0.30 | 仅连续请求 |")
 	_, err = page{Result: r}.quoteInReadme("README.md", "# A README without the line about latency")
 	require.Error(t, err)
@@ -103,7 +108,7 @@ func TestTheReadmeSaysYesOnlyIfEveryIntervalIsUnderTheBudget(t *testing.T) {
 		r := &report.Result{}
 		for i, median := range medians {
 			r.Figures = append(r.Figures, report.Figure{
-				Experiment: "latency", Name: "SQL functions, new key: added p50", Column: paces[i].Name,
+				Experiment: "latency", Name: wayPair + ", new key: added p50", Column: paces[i].Name,
 				Value: median, Interval: []float64{median - 0.1, median + 0.1},
 			})
 		}
@@ -122,6 +127,6 @@ func TestARatioToTheFloorMayGrowByATenth(t *testing.T) {
 		return r
 	}
 	require.NoError(t, compareInstructions(withRatio(2), withRatio(2.19)))
-	require.ErrorContains(t, compareInstructions(withRatio(2), withRatio(2.21)), "replay without `transaction` to its floor has grown")
+	require.ErrorContains(t, compareInstructions(withRatio(2), withRatio(2.21)), "charge through the payment API to its floor has grown")
 	require.ErrorContains(t, compareInstructions(&report.Result{}, withRatio(2)), "lacks the instructions")
 }

@@ -25,12 +25,12 @@ type workload struct {
 
 // The order matters: each replay reuses the keys that the workload before it completed.
 var workloads = []workload{
-	{Name: "new key in the safe checkout", goal: 0.7, send: packageCalls{true, true}.send},
-	{Name: "replay in the safe checkout", goal: 1, send: packageCalls{true, true}.send, isReplay: true},
-	{Name: "new key with `transaction`", goal: 1, send: packageCalls{inTransaction: true}.send},
-	{Name: "replay with `transaction`", goal: 1, send: packageCalls{inTransaction: true}.send, isReplay: true},
-	{Name: "new key without `transaction`", goal: 1, send: packageCalls{}.send},
-	{Name: "replay without `transaction`", goal: 1, send: packageCalls{}.send, isReplay: true},
+	{Name: "new key in the safe checkout", goal: 0.7, send: workload.callCheckout},
+	{Name: "replay in the safe checkout", goal: 1, send: workload.callCheckout, isReplay: true},
+	{Name: "new key with `transaction`", goal: 1, send: workload.callWithTransaction},
+	{Name: "replay with `transaction`", goal: 1, send: workload.callWithTransaction, isReplay: true},
+	{Name: "new key without `transaction`", goal: 1, send: workload.callWithoutTransaction},
+	{Name: "replay without `transaction`", goal: 1, send: workload.callWithoutTransaction, isReplay: true},
 	{Name: "new key with `start` and `finish`", goal: 0.85, send: workload.callPair},
 	{Name: "replay with `start`", goal: 1, send: workload.callPair, isReplay: true},
 	{Name: "charge through the payment API", goal: 0.92, send: workload.callPaymentAPI},
@@ -44,7 +44,19 @@ const (
 // packageCalls are the SQL calls that a package makes for one request. The safe checkout has a note, and recovers.
 type packageCalls struct{ inTransaction, isCheckout bool }
 
-func (c packageCalls) send(w workload, ctx context.Context, pool *pgxpool.Pool, key uuid.UUID) error {
+func (w workload) callCheckout(ctx context.Context, pool *pgxpool.Pool, key uuid.UUID) error {
+	return packageCalls{inTransaction: true, isCheckout: true}.send(ctx, w, pool, key)
+}
+
+func (w workload) callWithTransaction(ctx context.Context, pool *pgxpool.Pool, key uuid.UUID) error {
+	return packageCalls{inTransaction: true}.send(ctx, w, pool, key)
+}
+
+func (w workload) callWithoutTransaction(ctx context.Context, pool *pgxpool.Pool, key uuid.UUID) error {
+	return packageCalls{}.send(ctx, w, pool, key)
+}
+
+func (c packageCalls) send(ctx context.Context, w workload, pool *pgxpool.Pool, key uuid.UUID) error {
 	const (
 		openSQL = `SELECT outcome, body, fence
   FROM guard.open_request_with_note($1, $2, $3, $4, NULL, $5, $6, $7, $8, $9, $10, $11)`
