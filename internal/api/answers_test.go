@@ -22,10 +22,11 @@ import (
 func outcomesInSQL(t *testing.T, schema string) []guard.Outcome {
 	t.Helper()
 	assigned := regexp.MustCompile(`(?:outcome (?::=|=>) |ROW\(|/\* outcome \*/ )'([a-z_]+)'`)
-	var bodies string // without the functions for operators and client packages, whose outcomes reach no API response
+	var bodies string // without helpers and the functions for operators and packages, whose outcomes reach no API response
 	require.NoError(t, pgtest.New(t).Conn(t).QueryRow(t.Context(), `
 		SELECT string_agg(prosrc, '') FROM pg_proc WHERE pronamespace = $1::text::regnamespace AND proname !~ '^operator_|_requests?$|^check_replay$'
-		   AND proname NOT IN ('settle_doubt', 'open_request_with_note', 'start_in_transaction', 'build_response')`,
+		   AND proname NOT IN ('settle_doubt', 'open_request_with_note', 'start_in_transaction', 'build_response')
+		   AND proname <> 'classify_key'`,
 		schema).Scan(&bodies))
 	found := map[guard.Outcome]bool{}
 	for _, match := range assigned.FindAllStringSubmatch(bodies, -1) {
