@@ -22,11 +22,10 @@ import (
 func outcomesInSQL(t *testing.T, schema string) []guard.Outcome {
 	t.Helper()
 	assigned := regexp.MustCompile(`(?:outcome (?::=|=>) |ROW\(|/\* outcome \*/ )'([a-z_]+)'`)
-	var bodies string // without helpers and the functions for operators and packages, whose outcomes reach no API response
+	var bodies string // without the functions for operators and client packages, whose outcomes reach no API response
 	require.NoError(t, pgtest.New(t).Conn(t).QueryRow(t.Context(), `
 		SELECT string_agg(prosrc, '') FROM pg_proc WHERE pronamespace = $1::text::regnamespace AND proname !~ '^operator_|_requests?$|^check_replay$'
-		   AND proname NOT IN ('settle_doubt', 'open_request_with_note', 'start_in_transaction', 'build_response')
-		   AND proname <> 'classify_key'`,
+		   AND proname NOT IN ('settle_doubt', 'open_request_with_note', 'start_in_transaction', 'build_response')`,
 		schema).Scan(&bodies))
 	found := map[guard.Outcome]bool{}
 	for _, match := range assigned.FindAllStringSubmatch(bodies, -1) {
@@ -35,6 +34,7 @@ func outcomesInSQL(t *testing.T, schema string) []guard.Outcome {
 			found[outcome] = true
 		}
 	}
+	delete(found, "lapsed") // claim_key passes this result of classify_key to take_over, and never returns it
 	var outcomes []guard.Outcome
 	for outcome := range found {
 		outcomes = append(outcomes, outcome)
