@@ -212,6 +212,19 @@ func TestPairNamesBadInputBeforeTheWork(t *testing.T) {
 	require.Empty(t, rows(t, c.owner, "SELECT key FROM guard.idempotency_keys"))
 }
 
+func TestPairClaimsInATransactionOfItsOwn(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	run(t, c.app, `DO $$
+		DECLARE t text; d text; c boolean; s int; h text; b text;
+		BEGIN
+			SET LOCAL search_path = pg_catalog;
+			CALL guard.start('s', 'k', 'POST /', '', gen_random_uuid(), NULL, false, 60, 60, t, d, c, s, h, b);
+		END $$`)
+	c.start("plain")
+	require.Len(t, rows(t, c.owner, "SELECT DISTINCT app_schema FROM guard.idempotency_keys"), 1)
+}
+
 func TestPairSharesKeysWithThePackages(t *testing.T) {
 	t.Parallel()
 	c := newPairCaller(t)

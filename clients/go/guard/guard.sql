@@ -5931,7 +5931,7 @@ DECLARE
     v_started pg_catalog.record;
 BEGIN
     -- This block only improves an error message. Its COMMIT always fails, but with this text only if the caller has a
-    -- transaction. On a server with another language, a later COMMIT refuses that caller.
+    -- transaction. On a server with another language, the next COMMIT refuses that caller.
     BEGIN
         PERFORM 'pragma:disable:check'; -- plpgsql_check reports that failure
         COMMIT;
@@ -5942,11 +5942,10 @@ BEGIN
                     USING ERRCODE = '2D000';
             END IF;
     END;
+    -- The claim must not inherit what a calling procedure has set for its own transaction, such as synchronous_commit.
     -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
-    IF pg_catalog.current_setting('transaction_isolation') OPERATOR(pg_catalog.<>) 'read committed' THEN
-        COMMIT;
-        SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
-    END IF;
+    COMMIT;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     -- These assignments cost less than one SELECT INTO.
     v_started := guard.start_in_transaction(p_scope, p_idempotency_key, p_target, p_request, p_attempt, p_note,
                                             p_recovers, p_lease_seconds, p_ttl_seconds);
