@@ -7,6 +7,7 @@ from typing import Any
 from unittest.mock import patch
 
 import payonce
+from psycopg.types.numeric import NumericLoader
 from psycopg_pool import ConnectionPool
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import Session
@@ -64,22 +65,46 @@ class PreparingTest(AppTest):
             self.read(session, times=7)
             self.assertEqual((self.read(session), self.count_prepared(session)), ([], 1))
 
-    def test_statements_that_psycopg_does_not_account_for_fail_no_claim(self) -> None:
-        def deallocate() -> None:
-            session.execute(text("DEALLOCATE ALL"))
+    def test_lost_statements_fail_neither_the_guard_nor_the_handler(self) -> None:
+        for statement in ("DEALLOCATE ALL", "DO $$ BEGIN EXECUTE 'DEALLOCATE ALL'; END $$"):
+            for jobs, prepared in ((5, 1), (12, 2)):  # before and after psycopg has prepared the response's call
+                session = self.open_session()
+                self.assertEqual([self.count_prepared(session) for _ in range(jobs)][-1], prepared)
+                session.execute(text(statement))
+                session.commit()
+                with self.assertNoLogs("payonce", "WARNING"):
+                    self.assertEqual([self.count_prepared(session) for _ in range(12)][-1], 2)
 
-        def overflow_cache() -> None:  # psycopg drops one statement, and leaves the guard's
-            raw = session.connection().connection.driver_connection
-            raw.prepared_max = 1
-            for number in range(2):
-                raw.execute(f"SELECT {number}", prepare=True)
+    def test_claim_stays_prepared_when_the_cache_overflows(self) -> None:
+        session = self.open_session()
+        self.assertEqual([self.count_prepared(session) for _ in range(5)][-1], 1)
+        raw = session.connection().connection.driver_connection
+        raw.prepared_max = 2
+        for number in range(3):
+            raw.execute(f"SELECT {number}", prepare=True)
+        session.commit()
+        query = text("SELECT generic_plans + custom_plans FROM pg_prepared_statements WHERE name ~ '^payonce'")
+        runs = [self.pay(session, lambda claim: session.scalar(query)) for _ in range(3)]
+        self.assertEqual(runs, [runs[0], runs[0] + 1, runs[0] + 2])
 
-        for disturb in (deallocate, overflow_cache):
-            session = self.open_session()
-            self.assertEqual([self.count_prepared(session) for _ in range(5)][-1], 1)
-            disturb()
-            session.commit()
-            self.assertEqual([self.pay(session, lambda claim: "paid") for _ in range(8)], ["paid"] * 8)
+    def test_retry_is_replayed_after_a_change_of_encoding(self) -> None:
+        charges: list[payonce.Claim] = []
+        for jobs in (0, 12):  # through a cursor, and through libpq
+            session, key = self.open_session(), uuid.uuid4()
+            for _ in range(jobs):
+                self.count_prepared(session)
+            for encoding in ("utf8", "latin1"):
+                session.execute(text(f"SET client_encoding = {encoding}"))
+                session.commit()
+                self.guard.run_sync("café", key, None, charges.append, transaction=session)
+            self.assertEqual(len(charges), 1)
+            charges.clear()
+
+    def test_application_may_load_floats_as_decimals(self) -> None:
+        session = self.open_session()
+        session.connection().connection.driver_connection.adapters.register_loader("float8", NumericLoader)
+        session.commit()
+        self.assertGreater(self.pay(session, lambda claim: claim.first_attempt_at.year), 2000)
 
     def test_warm_connection_needs_no_cursor(self) -> None:
         session = self.open_session()

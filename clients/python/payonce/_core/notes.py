@@ -48,4 +48,4 @@ def derive_reference(downstream_key: str, step: str) -> str:
 
 
 def read_time(seconds: float) -> datetime:
-    return datetime.fromtimestamp(seconds, timezone.utc)
+    return datetime.fromtimestamp(float(seconds), timezone.utc)  # the application's adapters may load a Decimal

@@ -15,7 +15,7 @@ from .._core.errors import UnconfirmedError, get_sqlstate
 from .._core.threads import T, Work, drive, is_in_loop, run_in_thread, set_alarm, start_thread
 from .deadline import GRACE, Deadline
 from .statements import Call, Row, to_placeholders
-from .wire import open_wire
+from .wire import Wire, open_wire
 
 DRIVERS = ("psycopg", "psycopg2", "asyncpg")
 _IDLE, _IN_TRANSACTION = 0, 2  # libpq's transaction status
@@ -206,7 +206,16 @@ class Psycopg(Link):
         if prepares is None:
             self._prepares = getattr(raw, "_payonce_prepares", None)
         self._cursors: dict[str, Any] = {}
-        self._wire = open_wire(raw)
+        self._wire: Wire | None = None
+        self._encoding: bytes | None = None
+
+    def _follow_encoding(self) -> None:
+        """Makes new cursors and a new wire for each client_encoding, because they keep their converters.
+
+        With the old ones, a retry's scope would arrive as another text, and its handler would run again.
+        """
+        if (encoding := self.raw.pgconn.parameter_status(b"client_encoding")) != self._encoding:
+            self._encoding, self._cursors, self._wire = encoding, {}, open_wire(self.raw)
 
     def _choose_preparing(self) -> bool | None:
         """Returns psycopg's argument prepare. None lets psycopg wait until a statement has run several times.
@@ -220,6 +229,7 @@ class Psycopg(Link):
 
     async def _send_on_wire(self, call: Call, script: Sequence[str] = ()) -> Row | None:
         """Returns the call's row, or None if nothing was sent. A blocking connection must not be in an event loop."""
+        self._follow_encoding()
         wire, conn = self._wire, self.raw.pgconn
         if not wire or conn.pipeline_status or not (steps := wire.plan(call, script, self._choose_preparing())):
             return None
@@ -253,6 +263,7 @@ class Psycopg(Link):
         repeats its last query.
         The application's cursor_factory is ignored, because its cursors might write the parameter values into the SQL text.
         """
+        self._follow_encoding()
         if not (cursor := self._cursors.get(name := statement if args else "")):
             kind = self._module.Cursor if self.is_blocking else self._module.AsyncCursor
             cursor = self._cursors[name] = kind(self.raw, row_factory=self._module.rows.tuple_row)

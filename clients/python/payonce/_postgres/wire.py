@@ -93,8 +93,11 @@ class Wire:
         That would not work inside a transaction, which the error would abort.
         """
         own, results = self._own, []
-        if own.dropped != (dropped := self.internals.count_dropped()):  # psycopg has deallocated all statements
-            own.names, own.dropped = {}, dropped
+        if own.dropped != (dropped := self.internals.count_dropped()):
+            own.dropped = dropped
+            # From a full cache, psycopg deallocates only its oldest statement. Otherwise it has deallocated all.
+            if len(self.internals.names) != self._raw.prepared_max:
+                own.names = {}
         if query not in own.names:
             name = b"payonce_" + hashlib.sha256(repr(query).encode()).hexdigest()[:32].encode()
             self._conn.send_prepare(name, query[0], param_types=query[1])
@@ -106,6 +109,7 @@ class Wire:
         if results[0].error_field(_SQLSTATE) not in _UNEXPECTED_STATEMENT:
             return results
         own.is_reliable = False
+        self.internals.names.clear()  # psycopg's statements may be lost too, and the handler would fail after its charge
         return (yield from self._send(None, query, values, formats))
 
     def read_row(self, call: Call, results: list[Any]) -> Row:
