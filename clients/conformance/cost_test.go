@@ -21,6 +21,14 @@ type tripBudget struct {
 // promisedTrips is the limit on round trips for an app that connects to PostgreSQL without a pooler.
 var promisedTrips = &tripBudget{newKey: 2, replay: 1, transaction: 2}
 
+// buildPsycopgTrips returns promisedTrips for psycopg, which leaves the statements that end a transaction unprepared.
+// Those are COMMIT and, in a transaction that the guard began, the statement before it.
+func buildPsycopgTrips(endings int) *tripBudget {
+	trips := *promisedTrips
+	trips.transactionParses = endings
+	return &trips
+}
+
 // measure returns the database traffic of a typical request. It sends requests until five in a row cause identical
 // traffic and pass the accept check. A single request is not reliable, because a new connection, a health check or the
 // first use of a statement adds traffic.

@@ -15,7 +15,10 @@ func listPythonTargets() []*target {
 	asyncpg := "DRIVER=asyncpg"
 	targets := []*target{
 		{name: "python-asyncpg", runtime: "python", short: true, environments: true, pooled: true, trips: promisedTrips, env: []string{asyncpg}},
-		{name: "python-psycopg-sqlalchemy", runtime: "python", environments: true, trips: promisedTrips, env: []string{"SQLALCHEMY=sync"}},
+		{
+			name: "python-psycopg-sqlalchemy", runtime: "python", environments: true, trips: buildPsycopgTrips(1),
+			env: []string{"SQLALCHEMY=sync"},
+		},
 		{name: "python-asyncpg-legacy", runtime: "python", legacy: true, env: []string{asyncpg, "SQLALCHEMY=async"}},
 		{name: "debian-psycopg", runtime: "debian-python", pooled: true, trips: promisedTrips},
 		{name: "debian-asyncpg-sqlalchemy", runtime: "debian-python", trips: promisedTrips, env: []string{asyncpg, "SQLALCHEMY=async"}},

@@ -18,7 +18,7 @@ func TestPythonRoundTrips(t *testing.T) {
 	server := pgtest.Server(t)
 	asyncpg := []string{"DRIVER=asyncpg"}
 	for _, s := range []*target{
-		{name: "psycopg", runtime: "python", trips: promisedTrips},
+		{name: "psycopg", runtime: "python", trips: buildPsycopgTrips(2)},
 		{name: "asyncpg", runtime: "python", trips: promisedTrips, env: asyncpg},
 		// Before 0.30, asyncpg parses an unnamed statement in a round trip of its own.
 		{name: "debian-asyncpg-pooled", runtime: "debian-python", pooled: true, trips: &tripBudget{newKey: 4, replay: 2, transaction: 3}, env: asyncpg},
