@@ -30,6 +30,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/rig/process"
+	"github.com/payonce/payonce/internal/rig/relay"
 	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
@@ -216,7 +217,14 @@ func makeReplica(w *world, primary *pgtest.Instance) func() {
 func copyServer(t *testing.T, primary *pgtest.Instance, promote bool) (start func() string) {
 	dir := t.TempDir()
 	require.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
-	replica, err := primary.Replicate(t.Context(), "replica", "", localpg.Options{DataDir: dir, Settings: map[string]string{"fsync": "off", "max_connections": "500"}})
+	// The WAL receiver of a killed replica runs on until it next waits, and could copy commits that the test means to
+	// lose. Closing its link to the primary prevents that.
+	link, err := relay.Start(t.Context(), primary.Address())
+	require.NoError(t, err)
+	defer link.Close()
+	replica, err := primary.Replicate(t.Context(), "replica", link.Address(), localpg.Options{
+		DataDir: dir, Settings: map[string]string{"fsync": "off", "max_connections": "500"},
+	})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = replica.Stop(context.WithoutCancel(t.Context())) })
 	var data string
