@@ -164,15 +164,15 @@ func (s *Route) watchPoolWait(work context.Context) (_ context.Context, stop fun
 	if work.Done() == nil || s.pool == nil && s.db == nil {
 		return context.WithoutCancel(work), func() {}
 	}
-	waiting, cancel := context.WithCancel(context.WithoutCancel(work))
+	waiting, cancel := context.WithCancelCause(context.WithoutCancel(work))
 	forget := context.AfterFunc(work, func() {
 		if _, isFull := s.inspectPool(); isFull {
-			cancel()
+			cancel(errPoolFull)
 		}
 	})
 	return waiting, func() {
 		forget()
-		cancel()
+		cancel(nil)
 	}
 }
 
@@ -193,6 +193,10 @@ func (s *Route) borrow(ctx context.Context, use func(context.Context, *transacti
 		s.guard.borrowing.Add(1)
 		conn, err := s.connect(waiting)
 		s.guard.borrowing.Add(-1)
+		// If watchPoolWait ended the wait, the pool was full then, even if a connection has been freed since.
+		if err != nil && !errors.Is(err, errPoolFull) && errors.Is(context.Cause(waiting), errPoolFull) {
+			return errPoolFull
+		}
 		if err != nil {
 			return err
 		}

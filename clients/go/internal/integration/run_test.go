@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"gorm.io/driver/postgres"
 	"gorm.io/gorm"
 
@@ -111,6 +113,36 @@ func TestCancelledJob(t *testing.T) {
 		f.expectError(err, "deadline exceeded")
 		expectJob(f, "2 false", give(2))
 	})
+	run(t, "just before a connection is freed", func(f *fixture) {
+		config, tracer := f.openPool("1").Config(), &lateReleaser{}
+		config.ConnConfig.Tracer = tracer
+		pool := must(pgxpool.NewWithConfig(f.t.Context(), config))
+		defer pool.Close()
+		tracer.held = must(pool.Acquire(f.t.Context()))
+		defer tracer.held.Release()
+		ctx, cancel := context.WithTimeout(f.t.Context(), 100*time.Millisecond)
+		defer cancel()
+		f.guard.SetClaimTimeout(time.Minute)
+		_, _, err := guard.Run(ctx, f.guard, "jobs", f.key, nil, give(1), guard.JoinPool(pool))
+		f.expectError(err, "deadline exceeded")
+		expectJob(f, "2 false", give(2))
+	})
+}
+
+// lateReleaser frees a connection at the moment when a wait for one has failed.
+type lateReleaser struct {
+	pgx.QueryTracer // The test sends no query on its pool.
+	held            *pgxpool.Conn
+}
+
+func (*lateReleaser) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ pgxpool.TraceAcquireStartData) context.Context {
+	return ctx
+}
+
+func (r *lateReleaser) TraceAcquireEnd(_ context.Context, _ *pgxpool.Pool, data pgxpool.TraceAcquireEndData) {
+	if data.Err != nil {
+		r.held.Release()
+	}
 }
 
 func TestJobJoinsEachLayer(t *testing.T) {
