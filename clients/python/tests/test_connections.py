@@ -214,6 +214,27 @@ class ApplicationPoolTest(AppTest):
         self.addAsyncCleanup(pool.close)
         return pool
 
+    async def test_claim_that_times_out_leaves_the_pool_its_connection(self) -> None:
+        """psycopg-pool before 3.1.7 loses a connection to each cancelled wait, so none may be cancelled."""
+        cancellations = []
+
+        class WatchedPool(AsyncConnectionPool):
+            async def getconn(self, timeout: float | None = None) -> Any:
+                try:
+                    return await super().getconn(timeout)
+                except asyncio.CancelledError as error:
+                    cancellations.append(error)
+                    raise
+
+        async with WatchedPool(URL, open=False, min_size=1, max_size=1) as pool:
+            self.start(pool, claim_timeout=0.1)
+            self.route()(lambda: None)
+            async with pool.connection():
+                await self.expect("503 database_unavailable")
+            async with pool.connection():
+                self.assertEqual(cancellations, [])
+        self.assertEqual(count_keys(self.key), 0)
+
     async def test_late_writes_fail(self) -> None:
         await PsycopgTest.test_late_writes_fail(self, (await self.open_pool()).connection)
 

@@ -12,13 +12,13 @@ from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Callable
 from concurrent import futures
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, suppress
 from time import monotonic
 from typing import Any
 
 from .._core.errors import BusyError
 from .._core.private import bind_asyncpg_pool, require_members
-from .._core.threads import drive, is_in_loop, start_thread
+from .._core.threads import drive, is_in_loop, spawn, start_thread
 from .deadline import Deadline
 from .drivers import Asyncpg, Connect, Link, Psycopg
 from .statements import Call, Row
@@ -44,6 +44,33 @@ async def open_within(connect: Connect, deadline: Deadline) -> Link:
         return opened.result()
     opened.add_done_callback(lambda _: opened.exception() or opened.result().close())
     raise deadline.build_error()
+
+
+@asynccontextmanager
+async def _borrow_uncancelled(loan: AbstractAsyncContextManager[Any]) -> AsyncIterator[Any]:
+    """Borrows from a psycopg pool. If the caller is cancelled, the wait goes on and then returns its connection.
+
+    psycopg-pool before 3.1.7 loses a connection to each cancelled wait, and some later versions to a cancelled check.
+    """
+    borrowed: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
+
+    async def borrow() -> None:
+        try:
+            async with AsyncExitStack() as own:
+                # The pool's own timeout comes first, unless its check of a connection hangs.
+                conn = await Deadline(2 * POOL_TIMEOUT).limit(own.enter_async_context(loan))
+                if not borrowed.cancelled():
+                    stack.push_async_exit(own.pop_all())
+                    borrowed.set_result(conn)
+        except Exception as error:
+            if not borrowed.cancelled():
+                borrowed.set_exception(error)
+        finally:
+            borrowed.cancel()
+
+    async with AsyncExitStack() as stack:
+        spawn(borrow())
+        yield await borrowed
 
 
 class Pool(ABC):
@@ -195,7 +222,8 @@ class SuppliedPool:
                 bind_asyncpg_pool(pool, loop)
         async with self._opening:
             await (pool if self._is_asyncpg else pool.open())
-        async with (pool.acquire if self._is_asyncpg else pool.connection)(timeout=POOL_TIMEOUT) as conn:
+        loan = (pool.acquire if self._is_asyncpg else pool.connection)(timeout=POOL_TIMEOUT)
+        async with loan if self._is_asyncpg else _borrow_uncancelled(loan) as conn:
             yield conn
 
     def is_open(self) -> bool:
