@@ -5,9 +5,13 @@ from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
 import anyio.to_thread
+import payonce
 from fastapi import Depends, Request
 from fastapi.responses import RedirectResponse
-from sqlalchemy import create_engine, text
+from payonce._core.http import build_problem
+from payonce._core.wait import Waiters
+from sqlalchemy import create_engine, event, text
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session
 from support import AppTest, admin, count_writes, take_over, with_driver
 
@@ -53,6 +57,53 @@ class WaitTest(AppTest):
 
         self.route(wait=600, transaction=Depends(self.get_db))(handle)
         await self.expect_waiters(256)
+
+    async def test_waiters_for_one_key_use_one_connection_at_a_time(self) -> None:
+        engine, in_use = create_async_engine(with_driver("asyncpg"), pool_size=5, max_overflow=0), []
+        self.addAsyncCleanup(engine.dispose)
+        begin, may_finish = async_sessionmaker(engine).begin, asyncio.Event()
+
+        @event.listens_for(engine.sync_engine, "checkout")
+        def count(*_: object) -> None:
+            """Waits for a whole round of claims beside the handler's connection. The first claims take no turns."""
+            if not may_finish.is_set():
+                in_use.append(engine.pool.checkedout())
+                if in_use[-20:] == [2] * 20 or len(in_use) > 1000:
+                    may_finish.set()
+
+        async def handle(claim: payonce.Claim) -> None:
+            await claim.tx.execute(text("SELECT 1"))
+            await may_finish.wait()
+
+        async def run_job() -> object:
+            return await self.guard.run("shop", self.key, None, handle, wait=600, transaction=begin)
+
+        self.route(wait=600, transaction=begin)(handle)
+        for send in (self.post, run_job):
+            self.key += "x"
+            may_finish.clear()
+            in_use.clear()
+            await asyncio.gather(*(send() for _ in range(20)))
+            self.assertEqual(in_use[-20:], [2] * 20)
+
+    async def test_stuck_waiter_delays_no_other_key_and_extends_no_wait(self) -> None:
+        waiters, conflict, is_stuck = Waiters(), build_problem("conflict"), asyncio.Event()
+
+        def wait(key: str, seconds: float, *answers: Any) -> Any:
+            left = list(answers)
+
+            async def begin() -> Any:
+                if not left:
+                    is_stuck.set()
+                    await asyncio.Event().wait()
+                return left.pop(0)
+
+            return asyncio.wait_for(waiters.repeat(begin, seconds, lambda: None, key=key), 120)
+
+        self.addCleanup(asyncio.create_task(wait("stuck", 600, conflict)).cancel)
+        await is_stuck.wait()
+        self.assertIsNone(await wait("other", 600, conflict, None))
+        self.assertIs(await wait("stuck", 0.1, conflict, None), conflict)
 
     async def test_waiters_get_a_quarter_of_the_connections(self) -> None:
         for transaction in (False, Depends(self.get_db)):

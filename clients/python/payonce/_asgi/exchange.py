@@ -94,7 +94,8 @@ class Exchange:
                 refusal = await attempt.run(self._start(attempt, start(), is_held))
             return refusal
 
-        if refusal := await options.waiters.repeat(begin_once, options.wait, lambda: self._count_places(attempt, request), self._pause):
+        count_places = partial(self._count_places, attempt, request)
+        if refusal := await options.waiters.repeat(begin_once, options.wait, count_places, self._pause, key=str(key)):
             return self._give_answer(refusal)
         request.scope["idempotency_claim"] = attempt.claim
         if is_held:  # extensions such as pathsend would bypass the stored body

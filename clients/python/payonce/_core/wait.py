@@ -1,11 +1,16 @@
 """Lets a duplicate request wait until the request that holds the key has finished."""
 
+import asyncio
 import threading
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager
 from time import monotonic
+from weakref import WeakValueDictionary
+
+import anyio
 
 from .http import Problem, Response
-from .threads import sleep
+from .threads import is_in_loop, sleep
 
 _MAX_WAITERS = 256
 _FIRST_PAUSE, _LONGEST_PAUSE = 0.02, 0.5
@@ -43,10 +48,11 @@ class Waiters:
         self._limit, self._lock = limit, threading.Lock()
         # For each waiter, oldest first: its page, and whether it ties up a thread or a connection.
         self._waiting: dict[object, tuple[object, bool]] = {}
+        self._turns: WeakValueDictionary[tuple[asyncio.AbstractEventLoop, str], asyncio.Lock] = WeakValueDictionary()
 
     async def repeat(
         self, begin: Callable[[], Awaitable[Response | None]], seconds: float, count_places: Callable[[], int | None],
-        pause: Callable[[float], Awaitable[bool]] = _sleep, page: object = None,
+        pause: Callable[[float], Awaitable[bool]] = _sleep, page: object = None, key: str = "",
     ) -> Response | None:
         """Calls begin() repeatedly, until no other request holds the key or the time is up.
 
@@ -64,13 +70,33 @@ class Waiters:
             return answer
         try:
             while _is_conflict(answer) and (left := end - monotonic()) > 0 and await pause(min(length, left)):
-                if waiter not in self._waiting:
-                    break
-                answer, length = await begin(), min(length * 1.5, _LONGEST_PAUSE)
+                async with self._take_turn(key, end) as has_turn:
+                    if not has_turn or waiter not in self._waiting:
+                        break
+                    answer, length = await begin(), min(length * 1.5, _LONGEST_PAUSE)
             return answer
         finally:
             with self._lock:
                 self._waiting.pop(waiter, None)
+
+    @asynccontextmanager
+    async def _take_turn(self, key: str, end: float) -> AsyncIterator[bool]:
+        """Lets one waiter for a key repeat its claim at a time. It yields False if the turn has not come by `end`.
+
+        A claim may borrow a connection of the application. On a busy server, hundreds of waiters would otherwise keep
+        that pool full. Waiters in threads are few, so they take no turns.
+        """
+        if not is_in_loop():
+            yield True
+            return
+        turn, has_turn = self._turns.setdefault((asyncio.get_running_loop(), key), asyncio.Lock()), False
+        try:
+            with anyio.move_on_after(end - monotonic()):
+                has_turn = await turn.acquire()
+            yield has_turn
+        finally:
+            if has_turn:
+                turn.release()
 
     def _admit(self, waiter: object, page: object, places: int | None) -> bool:
         with self._lock:

@@ -71,7 +71,7 @@ class Job:
 
     async def begin(self) -> RunResult | None:
         options, attempt = self._options, self._attempt
-        answer = await options.waiters.repeat(self._begin_once, options.wait, attempt.count_places)
+        answer = await options.waiters.repeat(self._begin_once, options.wait, attempt.count_places, key=self._key)
         return self._read(answer) if answer else None
 
     async def _begin_once(self) -> Response | None:
