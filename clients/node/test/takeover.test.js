@@ -32,13 +32,15 @@ test('a claim whose reply is lost is cancelled, so that the retry runs as a firs
 
 test('a cancellation replaces a pool of dead connections', async (t) => {
   captureLog(t)
-  const [own, key, used] = [new Guard({ connectionString, claimTimeout: 10, max: 16 }), createKey(), new Set()]
+  const [key, used] = [createKey(), new Set()]
+  const own = new Guard({ connectionString, claimTimeout: 10, max: 16, application_name: key })
   t.after(() => own.close())
   const [{ run }, now] = [Connection.prototype, performance.now.bind(performance)]
   let skipped = 0
   t.mock.method(performance, 'now', () => now() + skipped)
   const { mock } = t.mock.method(Connection.prototype, 'run', async function (steps, deadline) {
-    used.add(this.client)
+    // The shared guard may still be cancelling the previous test's claims, and its connections must stay alive.
+    if (this.client.connectionParameters.application_name === key) used.add(this.client)
     const row = await run.call(this, steps, deadline)
     if (!steps[0].values.includes(key)) return row
     mock.restore()
