@@ -11,8 +11,8 @@ from fastapi.responses import RedirectResponse
 from payonce._core.http import build_problem
 from payonce._core.wait import Waiters
 from sqlalchemy import create_engine, event, text
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
-from sqlalchemy.orm import Session
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session, sessionmaker
 from support import AppTest, admin, count_writes, take_over, with_driver
 
 
@@ -61,7 +61,7 @@ class WaitTest(AppTest):
     async def test_waiters_for_one_key_use_one_connection_at_a_time(self) -> None:
         engine, in_use = create_async_engine(with_driver("asyncpg"), pool_size=5, max_overflow=0), []
         self.addAsyncCleanup(engine.dispose)
-        begin, may_finish = async_sessionmaker(engine).begin, asyncio.Event()
+        begin, may_finish = sessionmaker(engine, class_=AsyncSession).begin, asyncio.Event()
 
         @event.listens_for(engine.sync_engine, "checkout")
         def count(*_: object) -> None:
