@@ -235,6 +235,21 @@ class ApplicationPoolTest(AppTest):
                 self.assertEqual(cancellations, [])
         self.assertEqual(count_keys(self.key), 0)
 
+    async def test_free_connection_is_taken_without_a_task_switch(self) -> None:
+        pool, tasks = await self.open_pool(), []
+        await pool.wait()
+        take = pool.getconn
+
+        async def watch(timeout: float | None = None) -> Any:
+            tasks.append(asyncio.current_task())
+            return await take(timeout)
+
+        async def pay(claim: payonce.Claim) -> None:
+            pool.getconn = watch
+
+        await payonce.Guard(pool, claim_timeout=120).run("shop", self.key, None, pay)
+        self.assertEqual(tasks, [asyncio.current_task()])
+
     async def test_late_writes_fail(self) -> None:
         await PsycopgTest.test_late_writes_fail(self, (await self.open_pool()).connection)
 

@@ -67,7 +67,7 @@ class Runner(Reconciler, ABC):
         A session is committed with all of its pending work. note is a dict. The other options are the same as for a route.
 
         If there is no result to return, run raises a RunError. An exception from the function propagates unchanged. It leaves the key in
-        doubt, unless the function called claim.release() or the transaction rolled back.
+        doubt, unless the function called claim.release() or the transaction rolled back. So can task.cancel() before the result is stored.
         """
         request = (scope, key, arguments, note)
         job = await self._build_job(request, function, True, transaction, recovers, durable_claim, limit, lease, ttl, wait)

@@ -48,9 +48,9 @@ async def open_within(connect: Connect, deadline: Deadline) -> Link:
 
 @asynccontextmanager
 async def _borrow_uncancelled(loan: AbstractAsyncContextManager[Any]) -> AsyncIterator[Any]:
-    """Borrows from a psycopg pool. If the caller is cancelled, the wait goes on and then returns its connection.
+    """Waits for a psycopg pool's connection. If the caller is cancelled, the wait goes on and then returns its connection.
 
-    psycopg-pool before 3.1.7 loses a connection to each cancelled wait, and some later versions to a cancelled check.
+    psycopg-pool before 3.1.7 loses a connection to each cancelled wait.
     """
     borrowed: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
@@ -223,7 +223,9 @@ class SuppliedPool:
         async with self._opening:
             await (pool if self._is_asyncpg else pool.open())
         loan = (pool.acquire if self._is_asyncpg else pool.connection)(timeout=POOL_TIMEOUT)
-        async with loan if self._is_asyncpg else _borrow_uncancelled(loan) as conn:
+        # A free connection is taken without a task switch, during which a cancellation would lose a result.
+        must_wait = not (self._is_asyncpg or pool.get_stats()["pool_available"])
+        async with _borrow_uncancelled(loan) if must_wait else loan as conn:
             yield conn
 
     def is_open(self) -> bool:
