@@ -26,7 +26,7 @@ func TestRecommendedCallsStayOnTheFastPaths(t *testing.T) {
 
 	called := rows(t, conn, "SELECT funcname::text FROM pg_stat_xact_user_functions WHERE calls > 0")
 	require.Subset(t, called, []string{"open_request_with_note", "complete_request"})
-	for _, general := range []string{"claim_key", "close_request", "end_request"} {
+	for _, general := range []string{"claim_key", "close_request", "end_request", "hold", "parse_key", "parse_ticket"} {
 		require.NotContains(t, called, general)
 	}
 }
@@ -42,5 +42,20 @@ func TestFastPathStoresANoteAsTheRulesDo(t *testing.T) {
 	for _, key := range []string{"short", strings.Repeat("k", 255)} {
 		require.Equal(t, []string{"claimed"}, rows(t, conn, "SELECT outcome FROM "+openNoted, key))
 		require.Equal(t, []string{want}, rows(t, conn, describe, key))
+	}
+}
+
+// start prints its ticket by hand, and skips the parser for a plain header.
+func TestATicketIsWhatJSONBPrints(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.New(t).Conn(t)
+	const start = `SELECT (ticket = ticket::jsonb::text AND ticket::jsonb @> jsonb_build_object(
+		       'scope', $1::text, 'key', guard.parse_key($2), 'target', $1::text, 'schema', nullif($1, 'plain')))::text
+		  FROM guard.start_in_transaction($1, $2, $1, '', gen_random_uuid(), p_lease_seconds => 0.001,
+		                                  p_ttl_seconds => 315360000, p_schema => nullif($1, 'plain'))`
+	for _, text := range []string{"plain", `a"b\c`, "商户\t\n", "%s %1$s 50%", `", "fence": "1`} {
+		for _, header := range []string{"A-z_0:9.", strings.Repeat("k", 255), `"quoted"`, `a\b"%s`, "a b"} {
+			require.Equal(t, []string{"true"}, rows(t, conn, start, text, header), "%q, %q", text, header)
+		}
 	}
 }

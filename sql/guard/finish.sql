@@ -13,12 +13,16 @@ LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_ticket  jsonb := guard.parse_ticket(p_ticket);
+    -- This repeats the test of parse_ticket, to save the nested call.
+    v_ticket  jsonb := CASE WHEN p_ticket LIKE '{"key": "%"fence": "%"scope": "%"recovered": %}' THEN p_ticket::jsonb
+                            ELSE guard.parse_ticket(p_ticket) END;
     v_scope   text := v_ticket ->> 'scope';
     v_key     text := v_ticket ->> 'key';
     v_fence   bigint := (v_ticket ->> 'fence')::bigint;
+    v_now     timestamptz := clock_timestamp();
     v_headers jsonb;
     v_outcome text;
     v_closed  record;
@@ -45,6 +49,24 @@ BEGIN
                                         WHERE lower(h.name COLLATE "C") = 'set-cookie');
     END IF;
     body := coalesce(p_body, '');
+    -- A fast path for the lease holder's success. It takes the lock of hold, and writes the row of complete_request.
+    IF p_status BETWEEN 200 AND 306 AND p_result IN ('by_status', 'success') AND jsonb_typeof(v_headers) = 'object'
+        AND current_setting('transaction_isolation') = 'read committed'
+    THEN
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = v_headers,
+               response_body = convert_to(body, 'UTF8'),
+               completed_at = v_now,
+               note = CASE WHEN k.created_at <> k.locked_at THEN k.note END, -- see drop_note
+               expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
+         WHERE k.scope = v_scope AND k.key = v_key
+           AND k.fence = v_fence
+           AND k.completed_at IS NULL;
+        IF FOUND THEN
+            RETURN;
+        END IF;
+    END IF;
     -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
     IF guard.classify_result(p_result, p_status, false) = 'success' THEN
         IF NOT guard.hold(v_scope, v_key, v_fence) THEN

@@ -765,12 +765,16 @@ LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_ticket  jsonb := guard.parse_ticket(p_ticket);
+    -- This repeats the test of parse_ticket, to save the nested call.
+    v_ticket  jsonb := CASE WHEN p_ticket LIKE '{"key": "%"fence": "%"scope": "%"recovered": %}' THEN p_ticket::jsonb
+                            ELSE guard.parse_ticket(p_ticket) END;
     v_scope   text := v_ticket ->> 'scope';
     v_key     text := v_ticket ->> 'key';
     v_fence   bigint := (v_ticket ->> 'fence')::bigint;
+    v_now     timestamptz := clock_timestamp();
     v_headers jsonb;
     v_outcome text;
     v_closed  record;
@@ -797,6 +801,24 @@ BEGIN
                                         WHERE lower(h.name COLLATE "C") = 'set-cookie');
     END IF;
     body := coalesce(p_body, '');
+    -- A fast path for the lease holder's success. It takes the lock of hold, and writes the row of complete_request.
+    IF p_status BETWEEN 200 AND 306 AND p_result IN ('by_status', 'success') AND jsonb_typeof(v_headers) = 'object'
+        AND current_setting('transaction_isolation') = 'read committed'
+    THEN
+        UPDATE guard.idempotency_keys AS k
+           SET response_status = p_status,
+               response_headers = v_headers,
+               response_body = convert_to(body, 'UTF8'),
+               completed_at = v_now,
+               note = CASE WHEN k.created_at <> k.locked_at THEN k.note END, -- see drop_note
+               expires_at = (k.expires_at AT TIME ZONE interval '0' + (v_now - k.locked_at)) AT TIME ZONE interval '0'
+         WHERE k.scope = v_scope AND k.key = v_key
+           AND k.fence = v_fence
+           AND k.completed_at IS NULL;
+        IF FOUND THEN
+            RETURN;
+        END IF;
+    END IF;
     -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
     IF guard.classify_result(p_result, p_status, false) = 'success' THEN
         IF NOT guard.hold(v_scope, v_key, v_fence) THEN
@@ -6038,58 +6060,69 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_key     text := CASE WHEN strpos(p_idempotency_key, ',') > 0 THEN guard.resolve_key(p_scope, p_idempotency_key)
-                           ELSE guard.parse_key(p_idempotency_key) END;
-    v_hash    bytea := sha256(convert_to(coalesce(p_request, ''), 'UTF8'));
-    v_outcome text := CASE WHEN p_idempotency_key IS NULL THEN 'key_missing'
-                           WHEN v_key IS NULL THEN 'key_invalid'
-                           WHEN coalesce(p_scope, '') = '' THEN 'scope_missing' END;
-    v_claim   guard.opened_request;
-    v_stored  bytea;
+    -- A header of only these characters is its own key, which saves a call and a regular expression.
+    v_key   text := CASE WHEN octet_length(p_idempotency_key) BETWEEN 1 AND 255 AND btrim(textsend(p_idempotency_key),
+                                  '0123456789abcdef-ghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_:.'::bytea) = ''
+                         THEN p_idempotency_key ELSE guard.resolve_key(p_scope, p_idempotency_key) END;
+    v_hash  bytea := sha256(convert_to(coalesce(p_request, ''), 'UTF8'));
+    v_claim guard.opened_request;
+    v_sent  record;
 BEGIN
-    IF p_attempt IS NULL THEN
-        RAISE EXCEPTION 'p_attempt must be a new UUID for each call' USING ERRCODE = 'IK017';
-    ELSIF coalesce(p_target, '') = '' THEN
-        RAISE EXCEPTION 'p_target must be the method and path, such as POST /charges' USING ERRCODE = 'IK003';
-    ELSIF (p_lease_seconds BETWEEN 0.001 AND 86400) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_lease_seconds must be 0.001 to 86400' USING ERRCODE = 'IK005';
-    ELSIF (p_ttl_seconds BETWEEN p_lease_seconds AND 315360000) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_ttl_seconds must be at least the lease and at most 3650 days' USING ERRCODE = 'IK006';
-    -- JavaScript and PHP write these texts for any parsed body, so all requests count as the same one. That is no
-    -- error, because Express 4 also gives a request without a body an empty object.
-    ELSIF p_request = 'Array' OR p_request LIKE '[object %]' THEN
-        RAISE WARNING 'p_request is the placeholder for an object, so a request with another body would be replayed'
-            USING HINT = 'Pass the raw body, the parsed body as JSON, or an empty text if there is no body.';
+    -- PL/pgSQL prepares each expression again in every transaction, so ordinary arguments pass a single test.
+    IF (v_key IS NOT NULL AND p_attempt IS NOT NULL AND '' NOT IN (p_scope, p_target)
+        AND p_lease_seconds BETWEEN 0.001 AND 86400 AND p_ttl_seconds BETWEEN p_lease_seconds AND 315360000
+        AND p_request <> 'Array' AND p_request NOT LIKE '[object %]') IS NOT TRUE
+    THEN
+        IF p_attempt IS NULL THEN
+            RAISE EXCEPTION 'p_attempt must be a new UUID for each call' USING ERRCODE = 'IK017';
+        ELSIF coalesce(p_target, '') = '' THEN
+            RAISE EXCEPTION 'p_target must be the method and path, such as POST /charges' USING ERRCODE = 'IK003';
+        ELSIF (p_lease_seconds BETWEEN 0.001 AND 86400) IS NOT TRUE THEN
+            RAISE EXCEPTION 'p_lease_seconds must be 0.001 to 86400' USING ERRCODE = 'IK005';
+        ELSIF (p_ttl_seconds BETWEEN p_lease_seconds AND 315360000) IS NOT TRUE THEN
+            RAISE EXCEPTION 'p_ttl_seconds must be at least the lease and at most 3650 days' USING ERRCODE = 'IK006';
+        -- JavaScript and PHP write these texts for any parsed body, so all requests count as the same one. That is no
+        -- error, because Express 4 also gives a request without a body an empty object.
+        ELSIF p_request = 'Array' OR p_request LIKE '[object %]' THEN
+            RAISE WARNING 'p_request is the placeholder for an object, so a request with another body would be replayed'
+                USING HINT = 'Pass the raw body, the parsed body as JSON, or an empty text if there is no body.';
+        END IF;
+        IF v_key IS NULL OR coalesce(p_scope, '') = '' THEN
+            SELECT * INTO status, headers, body
+              FROM guard.build_response(CASE WHEN p_idempotency_key IS NULL THEN 'key_missing'
+                                             WHEN v_key IS NULL THEN 'key_invalid'
+                                             ELSE 'scope_missing' END, NULL, NULL, NULL);
+            RETURN;
+        END IF;
     END IF;
-    IF v_outcome IS NULL THEN
-        BEGIN
-            v_claim := guard.open_request_with_note(
-                p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers IS TRUE,
-                p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema,
-                p_note => p_note);
-            v_outcome := CASE WHEN v_claim.outcome = 'mismatch' AND v_claim.in_doubt THEN 'mismatch_in_doubt'
-                              ELSE v_claim.outcome END;
-        EXCEPTION
-            WHEN lock_not_available OR SQLSTATE 'IK010' THEN
-                v_outcome := 'conflict';
-        END;
-    END IF;
+    BEGIN
+        v_claim := guard.open_request_with_note(
+            p_scope, v_key, p_target, v_hash, p_token => uuid_send(p_attempt), p_recovers => p_recovers IS TRUE,
+            p_lease_seconds => p_lease_seconds, p_ttl_seconds => p_ttl_seconds, p_schema => p_schema, p_note => p_note);
+    EXCEPTION
+        WHEN lock_not_available OR SQLSTATE 'IK010' THEN
+            v_claim.outcome := 'conflict';
+    END;
 
-    IF v_outcome = 'claimed' THEN
+    IF v_claim.outcome = 'claimed' THEN
         downstream_key := v_claim.downstream_key;
         check_first := v_claim.check_first;
-        ticket := jsonb_build_object(
-            'scope', p_scope, 'key', v_key, 'fence', v_claim.fence, 'recovered', v_claim.recovered, 'target', p_target,
-            'hash', encode(v_hash, 'hex'), 'recovers', p_recovers IS TRUE, 'lease', p_lease_seconds,
-            'ttl', p_ttl_seconds, 'schema', p_schema,
-            'deadline', clock_timestamp() + make_interval(secs => 10 * p_lease_seconds))::text;
+        -- This is the text that jsonb would print, at less than half of its cost. parse_ticket relies on the order.
+        ticket := format(
+            '{"key": %s, "ttl": %s, "hash": "%s", "fence": "%s", "lease": %s, "scope": %s, "schema": %s, "target": %s, '
+            '"deadline": %s, "recovers": %s, "recovered": %s}',
+            to_json(v_key), p_ttl_seconds, encode(v_hash, 'hex'), v_claim.fence, p_lease_seconds, to_json(p_scope),
+            coalesce(to_json(p_schema), 'null'), to_json(p_target),
+            to_json(clock_timestamp() + make_interval(secs => 10 * p_lease_seconds)), (p_recovers IS TRUE)::text,
+            v_claim.recovered::text);
         RETURN;
-    ELSIF v_outcome = 'replay' THEN
-        status := v_claim.status;
-        headers := v_claim.headers;
-        v_stored := v_claim.body;
     END IF;
-    SELECT * INTO status, headers, body FROM guard.build_response(v_outcome, status, headers, v_stored);
+    v_sent := guard.build_response(
+        CASE WHEN v_claim.outcome = 'mismatch' AND v_claim.in_doubt THEN 'mismatch_in_doubt' ELSE v_claim.outcome END,
+        v_claim.status, v_claim.headers, v_claim.body);
+    status := v_sent.status;
+    headers := v_sent.headers;
+    body := v_sent.body;
 END;
 $function$;
 
