@@ -81,7 +81,7 @@ upgrade_node() {
     # Without this, one library's outdated peer range would stop the run.
     export npm_config_force=true npm_config_loglevel=error
     npm install --package-lock-only --ignore-scripts --no-audit --no-fund
-    ../../scripts/npm-packages.sh . >/dev/null
+    ../../../scripts/npm-packages.sh . >/dev/null
     node -e '
         const { packages } = require("./package-lock.json")
         for (const name of [...Object.keys(packages[""].dependencies), "pg-pool"]) {
