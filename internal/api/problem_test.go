@@ -8,7 +8,7 @@ import (
 )
 
 // A client can move money twice only by using a new order or a new refund ID. If a problem's text mentions either,
-// that problem must be tested in TestObeyingARefusalNeverChargesTwice or TestObeyingARefusalNeverRefundsTwice.
+// that problem must be tested in TestObeyingARejectionNeverChargesTwice or TestObeyingARejectionNeverRefundsTwice.
 func TestOnlyTestedProblemsSpeakOfAnotherOrderOrRefund(t *testing.T) {
 	t.Parallel()
 	escapes := regexp.MustCompile(`(?i)(new|another) (order|one|refund_id)|in another way`)
