@@ -149,14 +149,9 @@ quickstart: tools ## Run the commands of the README and the tutorials in a clean
 	scripts/quickstart-check.sh
 
 .PHONY: bench
-bench: tools ## Run all benchmarks, in under an hour, and write docs/benchmarks.md
-	go run ./bench run --out bench/results
-	go run ./bench run --only lists --update
-	go run ./bench render
-
-.PHONY: bench-goals
-bench-goals: ## Measure only the added time and instructions again, in about 20 minutes, and write docs/benchmarks.md (after `make tools`)
-	go run ./bench run --only frameworks,distant,latency,instructions,peers --update
+bench: tools ## Run all benchmarks, in about half an hour, and write docs/benchmarks.md
+	rm -f bench/results/result.json
+	go run ./bench run --update
 	go run ./bench render
 
 .PHONY: bench-quick

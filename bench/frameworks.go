@@ -60,7 +60,7 @@ const (
 	// but replaces the guard with one INSERT and one UPDATE.
 	floorSuffix = "-" + routeFloor
 	// releasedPrefix is put before a route's name if the app runs on the packages of comparedRelease.
-	releasedPrefix = comparedVersion + " "
+	releasedPrefix = "release "
 )
 
 // These two are no paths. Each is a read-only request and then a write, on the same connection pool.

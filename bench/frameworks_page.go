@@ -6,7 +6,6 @@ import (
 	"github.com/payonce/payonce/bench/internal/report"
 )
 
-func (page) Release() string         { return comparedVersion }
 func (page) Frameworks() []framework { return frameworks }
 func (page) Paced() pace             { return paced }
 func (page) Modes() []mode           { return modes }

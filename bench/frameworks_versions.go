@@ -14,9 +14,9 @@ import (
 )
 
 // comparedVersion is the version of comparedRelease.
-const comparedVersion = "0.7.0"
+const comparedVersion = "0.8.0"
 
-var comparedRelease = upgrade.Releases[6]
+var comparedRelease = upgrade.Releases[7]
 
 // packageVersion is one version of the packages, with a database that has that version's SQL.
 type packageVersion struct {

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -54,12 +55,22 @@ type handlers struct {
 	*harness
 }
 
-func startHandlers(ctx context.Context, databaseURL string, environment ...string) (*handlers, error) {
-	program, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("find this program: %w", err)
+// findHandlerPrograms returns this program, and builds the benchmark of comparedRelease. The handlers of that one run
+// the release's own Go code.
+func findHandlerPrograms(ctx context.Context) (current, released string, err error) {
+	if current, err = os.Executable(); err != nil {
+		return "", "", fmt.Errorf("find this program: %w", err)
 	}
-	process := exec.CommandContext(ctx, program, "handlers") //nolint:gosec // this same program
+	folder, err := comparedRelease.Build(ctx)
+	if err != nil {
+		return "", "", err
+	}
+	released, err = buildProgram(ctx, "released-bench", filepath.Join(folder, "sources"), "./bench")
+	return current, released, err
+}
+
+func startHandlers(ctx context.Context, program, databaseURL string, environment ...string) (*handlers, error) {
+	process := exec.CommandContext(ctx, program, "handlers") //nolint:gosec // a version of this program
 	process.Env, process.Stderr = slices.Concat(os.Environ(), environment), os.Stderr
 	process.Env = append(process.Env, databaseVariable+"="+databaseURL)
 	alive, err := process.StdinPipe()

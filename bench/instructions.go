@@ -123,7 +123,7 @@ func countWorkloads(
 }
 
 // checkInstructions returns an error if the guard needs more instructions than allowedGrowth permits, compared with
-// the newest stored run. It does nothing if this run skipped the instructions experiment.
+// the stored run. It does nothing if this run skipped the instructions experiment.
 func checkInstructions(ctx context.Context, result *report.Result) error {
 	if _, counted := result.Parts["instructions"]; !counted {
 		return nil
@@ -132,11 +132,7 @@ func checkInstructions(ctx context.Context, result *report.Result) error {
 	if err != nil {
 		return err
 	}
-	folder, err := newest(filepath.Join(root, resultsFolder))
-	if err != nil {
-		return err
-	}
-	stored, err := report.Read(folder)
+	stored, err := report.Read(filepath.Join(root, resultsFolder))
 	if err != nil {
 		return err
 	}

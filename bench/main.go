@@ -3,13 +3,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -26,21 +26,21 @@ type experiment struct {
 	name    string
 	what    string
 	measure func(context.Context, *suite.Suite) error
-	// named means that the experiment runs only if it is requested by name.
-	named bool
+	// release is the version that the experiment compares with, if any.
+	release string
 }
 
+// experiments lists the short ones first, so that a run that cannot work fails early.
 func experiments() []experiment {
 	return []experiment{
-		{"frameworks", "latency that the packages add in six apps, beside a release, the floor and peers", measureFrameworks, false},
-		{"distant", "the same with 1 ms more for each round trip and flush; counts round trips and commits", measureDistant, false},
-		{"latency", "latency that the SQL calls, the proxy and the payment API add, beside a release and the floor", measureLatency, false},
-		{"instructions", "instructions that PostgreSQL runs for each kind of request, beside a release and the floor", measureInstructions, false},
-		{"servers", "requests per second of serve and proxy", measureServers, false},
-		{"peak", "a flash sale from order to confirmation, below and above capacity", measurePeak, false},
-		{"peers", "the textbook's SQL, Redis, DBOS and River", measurePeers, false},
-		{"fulltable", "latency and WAL of a request with ten million keys in the table", measureFullTable, false},
-		{"lists", "what people ask for, of ten million orders; minutes to make them, so only with --only lists", measureLists, true},
+		{"instructions", "instructions that PostgreSQL runs for each kind of request", measureInstructions, comparedVersion},
+		{"latency", "latency that the SQL calls, the proxy and the payment API add", measureLatency, comparedVersion},
+		{"frameworks", "latency that the packages and other libraries add in six apps", measureFrameworks, comparedVersion},
+		{"distant", "the same with 1 ms more for each round trip and flush; counts both", measureDistant, ""},
+		{"servers", "requests per second of serve and proxy", measureServers, ""},
+		{"peers", "the textbook's SQL, Redis, DBOS and River", measurePeers, ""},
+		{"peak", "a flash sale from order to confirmation, below and above capacity", measurePeak, ""},
+		{"fulltable", "latency and WAL of a request with ten million keys in the table", measureFullTable, ""},
 	}
 }
 
@@ -86,8 +86,8 @@ func newRun() *cobra.Command {
 	cmd.Flags().Float64Var(&o.scale, "scale", 1, "stretches every measurement; 1 is the reference")
 	cmd.Flags().Float64Var(&o.capacity, "capacity", 0, "orders per second that peak takes as the capacity (default: search for it)")
 	cmd.Flags().Int64Var(&o.keys, "most-keys", 1e7, "size of the largest table; 100000000 takes 90 GB and an hour")
-	cmd.Flags().StringVar(&o.out, "out", "", "folder for the results, below which a folder is made for each day (default: none are stored)")
-	cmd.Flags().BoolVar(&o.update, "update", false, "replace the experiments' results in the newest run in "+resultsFolder)
+	cmd.Flags().StringVar(&o.out, "out", "", "folder for the results (default: none are stored)")
+	cmd.Flags().BoolVar(&o.update, "update", false, "replace the experiments' results in "+resultsFolder)
 	cmd.MarkFlagsMutuallyExclusive("out", "update")
 	cmd.MarkFlagsMutuallyExclusive("app", "update")
 	return cmd
@@ -143,36 +143,25 @@ func (o *runOptions) measure(ctx context.Context, s *suite.Suite) error {
 			return fmt.Errorf("there is no experiment %s", name)
 		}
 	}
-	folder, err := o.chooseFolder(s.Result)
-	if err != nil {
-		return err
+	folder := o.out
+	if o.update {
+		folder = resultsFolder
 	}
+	// A failed experiment does not stop the others, so that only it has to be repeated.
+	var failures error
 	for _, e := range known {
-		if !slices.Contains(o.only, e.name) && (e.named || len(o.only) > 0) {
+		if len(o.only) > 0 && !slices.Contains(o.only, e.name) || ctx.Err() != nil {
 			continue
 		}
 		s.Step("%s: %s", e.name, e.what)
-		if err := s.Measure(ctx, e.name, e.measure); err != nil {
-			return err
+		err := s.Measure(ctx, e.name, e.release, e.measure)
+		if err == nil && folder != "" {
+			err = s.Result.Save(folder)
 		}
-		if folder == "" {
-			continue
-		}
-		s.Step("writing %s", folder)
-		if err := s.Result.Save(folder); err != nil {
-			return err
+		if err != nil {
+			s.Step("FAILED: %v", err)
+			failures = errors.Join(failures, err)
 		}
 	}
-	return nil
-}
-
-// chooseFolder returns where the results are stored, or "" if they are not.
-func (o *runOptions) chooseFolder(result *report.Result) (string, error) {
-	switch {
-	case o.out != "":
-		return filepath.Join(o.out, result.Name()), nil
-	case o.update:
-		return newest(resultsFolder)
-	}
-	return "", nil
+	return cmp.Or(failures, ctx.Err())
 }

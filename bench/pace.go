@@ -22,13 +22,18 @@ type pace struct {
 }
 
 var (
-	backToBack = pace{Name: "back to back", turns: load.Turns{Unmeasured: 2, Measured: 3}, seconds: 0.17, rounds: 14}
+	backToBack = pace{Name: "back to back", turns: load.Turns{Unmeasured: 2, Measured: 3}, seconds: 0.17, rounds: 10}
 	paced      = pace{
 		Name: "paced", turns: load.Turns{Unmeasured: 1, Measured: 2, Pause: 10 * time.Millisecond},
-		seconds: 0.38, rounds: 14,
+		seconds: 0.38, rounds: 10,
 	}
 	paces = []pace{backToBack, paced}
 )
+
+func (p pace) withRounds(rounds int) pace {
+	p.rounds = rounds
+	return p
+}
 
 func (p pace) condition(experiment string) report.Condition {
 	return report.Condition{Experiment: experiment, Clients: 1, Pause: p.turns.Pause}

@@ -75,9 +75,9 @@ func (p page) Column(experiment, column string) []report.Figure {
 	return slices.DeleteFunc(slices.Clone(p.Figures), func(f report.Figure) bool { return f.Experiment != experiment || f.Column != column })
 }
 
-// Slowest returns an experiment's largest figure.
-func (p page) Slowest(experiment string) report.Figure {
-	return slices.MaxFunc(p.Column(experiment, ""), func(a, b report.Figure) int { return cmp.Compare(a.Value, b.Value) })
+// Release returns the version with which an experiment compared when it ran.
+func (p page) Release(experiment string) string {
+	return cmp.Or(p.Parts[experiment].Release, "release")
 }
 
 // FindMachine returns the facts about the machine on which an experiment ran.

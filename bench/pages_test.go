@@ -39,7 +39,7 @@ func TestAPartialRunReportsOnlyWhatItShows(t *testing.T) {
 
 func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	t.Parallel()
-	r := &report.Result{Parts: map[string]report.Part{"latency": {Commit: "abc1234"}}}
+	r := &report.Result{Parts: map[string]report.Part{"latency": {Commit: "abc1234"}, "frameworks": {Release: "0.1.0"}}}
 	add := func(experiment, name, column, unit string, value float64) {
 		r.Figures = append(r.Figures, report.Figure{
 			Experiment: experiment, Name: name, Column: column, Unit: unit, Value: value, Interval: []float64{value - 0.1, value + 0.1},
@@ -60,8 +60,9 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 				add("frameworks", report.AddedName(f.compare(m.Floor).operation, 50), at.Name, "ms", float64(i+k)/10)
 			}
 		}
-		for rival, ratio := range map[string]float64{"0.7.0 transaction": 0.55 + 0.1*float64(i), routeIdempot: 1} {
+		for rival, ratio := range map[string]float64{"release transaction": 0.55 + 0.1*float64(i), routeIdempot: 1} {
 			add("frameworks", f.nameRatio(routeTransaction, rival), backToBack.Name, "×", ratio)
+			add("frameworks", report.AddedName(f.compare(rival).operation, 50), backToBack.Name, "ms", 3)
 		}
 	}
 	for route, counts := range map[string][2]float64{routeUnguarded: {3, 1}, routeTransaction: {4, 2}} {
@@ -80,11 +81,13 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	}
 	for _, want := range []string{
 		"| Django | back to back | – | 0.75 ms (0.65 to 0.85) | 0.20 ms | 0.75 × (0.65 to 0.85) |",
-		"| Express with Prisma | back to back | – | – | 1.00 × (0.90 to 1.10) | – |",
+		"| Express with Prisma | back to back | 3.00 ms | – | 1.00 × (0.90 to 1.10) | – |",
+		"| floor adds | guard ÷ 0.1.0 |",
 		"| new key in the safe checkout | 412,000 | – |",
 	} {
 		require.Contains(t, files[detailsFile], want)
 	}
+	require.NotContains(t, files[detailsFile], "on Redis |", "a library that was not measured has no row")
 	require.Contains(t, files[documentFile], "| Python | 1.15 | 0.30 | 2.15 | 0.30 | only back to back |")
 	require.Contains(t, files[documentFile],
 		"| payment API: the guard's share | 1.15 | – | 3.15 | – | only back to back |")

@@ -24,7 +24,7 @@ func newQuick() *cobra.Command {
 }
 
 // check runs the experiments, and fails if one of them gets a wrong response. It also fails if the guard's cost for a
-// workload has grown by more than a tenth since the newest stored run. The cost is a ratio of PostgreSQL's CPU
+// workload has grown by more than a tenth since the stored run. The cost is a ratio of PostgreSQL's CPU
 // instructions: those for the guard, divided by those for the cheapest SQL that could do the same job. Measured
 // durations never cause a failure.
 func (o *runOptions) check(ctx context.Context, out io.Writer) error {

@@ -13,9 +13,7 @@ import (
 
 func TestPagesQuoteTheStoredRun(t *testing.T) {
 	t.Parallel()
-	folder, err := newest("results")
-	require.NoError(t, err)
-	result, err := report.Read(folder)
+	result, err := report.Read("results")
 	require.NoError(t, err)
 	read := func(path string) string {
 		text, err := os.ReadFile("../" + path)

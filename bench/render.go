@@ -1,11 +1,9 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,7 +20,7 @@ const (
 func newRender() *cobra.Command {
 	return &cobra.Command{
 		Use:   "render",
-		Short: "Write " + documentFile + ", " + detailsFile + " and the READMEs' figures from the newest stored run",
+		Short: "Write " + documentFile + ", " + detailsFile + " and the READMEs' figures from the stored run",
 		Args:  cobra.NoArgs,
 		RunE:  func(*cobra.Command, []string) error { return render() },
 	}
@@ -31,15 +29,12 @@ func newRender() *cobra.Command {
 func newTables() *cobra.Command {
 	return &cobra.Command{
 		Use:   "tables [FOLDER]",
-		Short: "Print every figure of a run (default: the newest in " + resultsFolder + ")",
+		Short: "Print every figure of a run (default: the one in " + resultsFolder + ")",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			folder, err := newest(resultsFolder)
+			folder := resultsFolder
 			if len(args) == 1 {
-				folder, err = args[0], nil
-			}
-			if err != nil {
-				return err
+				folder = args[0]
 			}
 			result, err := report.Read(folder)
 			if err != nil {
@@ -50,25 +45,9 @@ func newTables() *cobra.Command {
 	}
 }
 
-// newest returns the folder of the most recent run. The folders' names are dates, so they sort by age.
-func newest(results string) (string, error) {
-	found, err := filepath.Glob(filepath.Join(results, "*", report.FileName))
-	if err != nil {
-		return "", fmt.Errorf("look for results: %w", err)
-	}
-	if len(found) == 0 {
-		return "", errors.New(results + " holds no results: run `make bench` first, from the repository's root")
-	}
-	return filepath.Dir(found[len(found)-1]), nil
-}
-
-// render writes the pages of the newest run.
+// render writes the pages of the stored run.
 func render() error {
-	folder, err := newest(resultsFolder)
-	if err != nil {
-		return err
-	}
-	result, err := report.Read(folder)
+	result, err := report.Read(resultsFolder)
 	if err != nil {
 		return err
 	}

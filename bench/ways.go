@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,14 +43,12 @@ type usage struct {
 	// borrows another usage's measurements. floorOf names that other usage for routeFloor, and baselineOf names it for
 	// routeUnguarded.
 	floorOf, baselineOf string
-	// HasRelease means that the usage is also measured on comparedRelease.
-	HasRelease bool
 }
 
 var usages = []usage{
 	{Name: waySQL},
-	{Name: wayPair, floorOf: waySQL, baselineOf: waySQL, HasRelease: true},
-	{Name: wayProxy, floorOf: waySQL, HasRelease: true},
+	{Name: wayPair, floorOf: waySQL, baselineOf: waySQL},
+	{Name: wayProxy, floorOf: waySQL},
 	{Name: wayAPI, floorOf: waySQL, baselineOf: waySQL},
 	{Name: wayShare},
 }
@@ -61,15 +60,14 @@ type comparison struct{ operation, baseline string }
 
 // compare pairs one of u's routes with the unguarded route that is its baseline.
 func (u usage) compare(route string) comparison {
-	switch {
-	case route == routeFloor && u.floorOf != "":
+	if route == routeFloor && u.floorOf != "" {
 		return usage{Name: u.floorOf}.compare(route)
-	case u.baselineOf != "":
-		return comparison{nameOperation(u.Name, route), nameOperation(u.baselineOf, routeUnguarded)}
-	case route == routeReleased:
-		return comparison{nameOperation(u.Name, route), nameOperation(u.Name, releasedPrefix+routeUnguarded)}
 	}
-	return comparison{nameOperation(u.Name, route), nameOperation(u.Name, routeUnguarded)}
+	baseline := routeUnguarded
+	if route == routeReleased && u.Name != wayPair { // The pair is only SQL, so one process serves both of its versions.
+		baseline = releasedPrefix + baseline
+	}
+	return comparison{nameOperation(u.Name, route), nameOperation(cmp.Or(u.baselineOf, u.Name), baseline)}
 }
 
 // routePaths maps each route to its URL path in addSQLRoutes. The fulltable experiment also sends requests to
@@ -79,7 +77,7 @@ var routePaths = map[string]string{
 }
 
 // nameRatio names the p50 that u adds, divided by what it added in comparedRelease.
-func (u usage) nameRatio() string { return u.Name + ": added p50 / " + comparedVersion }
+func (u usage) nameRatio() string { return u.Name + ": added p50 / release" }
 
 // listOperations returns the operations to measure for u. They send their requests to the servers of f.
 func (u usage) listOperations(f *fleet) (ops []*load.Op) {
@@ -90,6 +88,8 @@ func (u usage) listOperations(f *fleet) (ops []*load.Op) {
 		for _, route := range []string{routeUnguarded, routeFloor, routeNewKey} {
 			add(route, h.postNewKey(routePaths[route]))
 		}
+		add(releasedPrefix+routeUnguarded, rival.postNewKey(routePaths[routeUnguarded]))
+		add(routeReleased, rival.postNewKey(routePaths[routeNewKey]))
 	case wayPair:
 		add(routeNewKey, h.postNewKey(pairPath))
 		add(routeReleased, h.postNewKey(releasedPairPath))
@@ -100,6 +100,7 @@ func (u usage) listOperations(f *fleet) (ops []*load.Op) {
 		add(routeReleased, rival.postNewKey("/capture"))
 	case wayAPI:
 		add(routeNewKey, h.postNew("/v1/charges", body))
+		add(routeReleased, rival.postNew("/v1/charges", body))
 	case wayShare:
 		add(routeUnguarded, rival.postNew("/v1/charges", body))
 		add(routeNewKey, h.postNew("/v1/charges", body))
@@ -147,20 +148,31 @@ const rivalPrefix = "rival of "
 // startFleet starts the proxies and the handlers in parallel. The caller must stop the fleet, even after an error.
 func startFleet(ctx context.Context, current, release *installation, t twins) (*fleet, error) {
 	f := &fleet{clients: map[string]*harness{}}
+	program, releasedProgram, err := findHandlerPrograms(ctx)
+	if err != nil {
+		return f, err
+	}
 	var starting errgroup.Group
 	starting.Go(func() error { // The proxies share their routes file, so they start in turn.
 		return errors.Join(f.startProxy(ctx, wayProxy, current), f.startProxy(ctx, rivalPrefix+wayProxy, release))
 	})
-	for db, ways := range map[*benchdb.DB][]string{
-		current.db: {waySQL, wayPair, wayAPI}, t.guarded: {wayShare}, t.keyless: {rivalPrefix + wayShare},
+	for _, h := range []struct {
+		program string
+		db      *benchdb.DB
+		ways    []string
+	}{
+		{program, current.db, []string{waySQL, wayPair, wayAPI}},
+		{releasedProgram, release.db, []string{rivalPrefix + waySQL, rivalPrefix + wayAPI}},
+		{program, t.guarded, []string{wayShare}},
+		{program, t.keyless, []string{rivalPrefix + wayShare}},
 	} {
 		starting.Go(func() error {
-			server, err := startHandlers(ctx, db.AppURL, releaseVariable+"="+release.db.AppURL)
+			server, err := startHandlers(ctx, h.program, h.db.AppURL, releaseVariable+"="+release.db.AppURL)
 			if err != nil {
 				return err
 			}
 			stop := sync.OnceFunc(server.stop)
-			for _, way := range ways {
+			for _, way := range h.ways {
 				f.add(way, server.harness, stop)
 			}
 			return nil

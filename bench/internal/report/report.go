@@ -38,9 +38,11 @@ type Result struct {
 
 // Part says on what code, and for how long, an experiment ran.
 type Part struct {
-	Commit string  `json:"commit"`
-	Took   string  `json:"took"`
-	Scale  float64 `json:"scale"`
+	Commit string `json:"commit"`
+	// Release is the version that the experiment's figures call "release", if it compares with one.
+	Release string  `json:"release,omitempty"`
+	Took    string  `json:"took"`
+	Scale   float64 `json:"scale"`
 	// Stolen is the share of CPU time that the hypervisor gave to other virtual machines during the experiment.
 	Stolen string `json:"stolen"`
 	// Machine describes the machine on which this part ran. If it is empty, the run's machine applies.
@@ -214,10 +216,6 @@ func (r *Result) Figure(experiment, name, column string) (Figure, bool) {
 	}
 	return Figure{}, false
 }
-
-// Name returns the date on which the run started. The name includes no machine, because the experiments may have run
-// on different machines.
-func (r *Result) Name() string { return r.Started.Format(time.DateOnly) }
 
 // Write stores the run in a folder, and creates the folder if necessary.
 func (r *Result) Write(folder string) error {

@@ -22,7 +22,7 @@ type Suite struct {
 	Scale float64
 	// Quick shortens the run. For example, an experiment measures only one of its request rates or client counts.
 	Quick bool
-	// MostKeys is the size of the largest table in the fulltable and lists experiments.
+	// MostKeys is the size of the table in the fulltable experiment.
 	MostKeys int64
 	// Capacity is the number of orders per second that the peak experiment treats as full load. If it is zero, the
 	// experiment searches for that rate.
@@ -61,15 +61,18 @@ func (s *Suite) Step(format string, args ...any) {
 
 func (s *Suite) print(format string, args ...any) { _, _ = fmt.Fprintf(s.Out, format, args...) }
 
-// Measure runs an experiment and notes its commit, duration and steal time.
-func (s *Suite) Measure(ctx context.Context, name string, measure func(context.Context, *Suite) error) error {
+// Measure runs an experiment and notes its commit, the release that it compares with, its duration and its steal time.
+// If the experiment fails, none of its figures are kept.
+func (s *Suite) Measure(ctx context.Context, name, release string, measure func(context.Context, *Suite) error) error {
+	series, figures := s.Result.Series, s.Result.Figures
 	commit, start, cpuTime := benchdb.ReadCommit(ctx), time.Now(), benchdb.ReadCPUTime()
 	if err := measure(ctx, s); err != nil {
+		s.Result.Series, s.Result.Figures = series, figures
 		return fmt.Errorf("experiment %s: %w", name, err)
 	}
 	s.Result.Parts[name] = report.Part{
 		Commit: commit, Took: time.Since(start).Round(time.Second).String(), Scale: s.Scale, Stolen: benchdb.ReadCPUTime().StolenSince(cpuTime),
-		Machine: s.Result.Machine,
+		Machine: s.Result.Machine, Release: release,
 	}
 	s.Result.Took = time.Since(s.started).Round(time.Second).String()
 	return nil
