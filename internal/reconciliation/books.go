@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/database/postgres"
@@ -21,6 +22,7 @@ type Books struct {
 	// Undo, the role must own the schema.
 	DB interface {
 		Begin(ctx context.Context) (pgx.Tx, error)
+		Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
 		Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
 		QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	}
@@ -63,17 +65,41 @@ SELECT pg_catalog.set_config(s.name, '0', true)
 // readSnapshot calls the given function with Books whose queries all see the same database snapshot.
 func (b *Books) readSnapshot(ctx context.Context, read func(*Books) error) error {
 	return pgx.BeginFunc(ctx, b.DB, func(tx pgx.Tx) error {
-		// Turn off the idle timeout, because a client that downloads an export slowly keeps the transaction
-		// idle.
-		_, err := tx.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY; SET LOCAL idle_in_transaction_session_timeout = 0")
-		if err != nil {
+		if _, err := tx.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY"); err != nil {
 			return fmt.Errorf("read the statements: %w", err)
 		}
 		return read(&Books{DB: tx, Account: b.Account})
 	})
 }
 
-// forEach streams the rows of a query, whose columns are named after the fields of T.
+// forEachHeld is forEach for a reader that may stall. It must be the last query of readSnapshot, whose snapshot it ends
+// before it yields a row: PostgreSQL keeps the result in a cursor. The transaction that follows has no snapshot, and
+// only keeps a connection pooler on this session.
+func forEachHeld[T any](ctx context.Context, b *Books, each func(T) error, sql string, args ...any) error {
+	defer func() { _, _ = b.DB.Exec(context.WithoutCancel(ctx), "ROLLBACK AND CHAIN; CLOSE ALL") }()
+	_, err := b.DB.Exec(ctx, "DECLARE held NO SCROLL CURSOR WITH HOLD FOR "+sql, args...)
+	if err == nil {
+		_, err = b.DB.Exec(ctx,
+			"COMMIT; BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = 0")
+	}
+	if err != nil {
+		return fmt.Errorf("read the statements: %w", err)
+	}
+	for {
+		var rows []T
+		if err := forEach(ctx, b, appendTo(&rows), "FETCH 1000 FROM held"); err != nil || len(rows) == 0 {
+			return err
+		}
+		for _, row := range rows {
+			if err := each(row); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// forEach streams the rows of a query, whose columns are named after the fields of T. The query holds its snapshot
+// meanwhile, so the given function must not wait for a reader.
 func forEach[T any](ctx context.Context, b *Books, each func(T) error, sql string, args ...any) error {
 	rows, err := b.DB.Query(ctx, sql, args...)
 	if err != nil {

@@ -82,7 +82,7 @@ func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, eac
 		if err != nil {
 			return err
 		}
-		return forEach(ctx, b, func(m logRow) error {
+		return forEachHeld(ctx, b, func(m logRow) error {
 			totals.add(rowTotal, time.Time{}, m, 1)
 			return each(m)
 		}, readLog.SQL, readLog.Args(b.scope(period))...)
