@@ -46,6 +46,29 @@ func TestManyKeys(t *testing.T) {
 	}
 }
 
+// The metrics read a small part of a large table, also without statistics, and with those from before a purge.
+func TestStatsOfManyKeysWithBadStatistics(t *testing.T) {
+	t.Parallel()
+	conn := pgtest.Unused(t).Conn(t)
+	run(t, conn, "ALTER TABLE guard.idempotency_keys SET (autovacuum_enabled = off)")
+	run(t, conn, largeTable)
+	check := func(share int) {
+		t.Helper()
+		var pages, total int
+		const count = "SELECT guard.table_pages(), total FROM guard.stats(), guard.count_doubts()"
+		require.NoError(t, conn.QueryRow(t.Context(), count).Scan(&pages, &total))
+		require.InEpsilon(t, 50000, total, 0.1)
+		require.Less(t, pgtest.Pages(t, conn, count), pages*share/100)
+	}
+	check(75) // the sample has 4,096 of about 10,000 pages
+	run(t, conn, "UPDATE guard.idempotency_keys SET expires_at = expires_at - interval '2 days'")
+	run(t, conn, "ANALYZE guard.idempotency_keys")
+	run(t, conn, "TRUNCATE guard.idempotency_keys")
+	run(t, conn, largeTable)
+	run(t, conn, "VACUUM guard.idempotency_keys")
+	check(25)
+}
+
 // The purge deletes a few expired keys in small batches, and switches to large batches when there are many.
 func TestPurgeChoosesItsPace(t *testing.T) {
 	t.Parallel()

@@ -10,6 +10,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET jit = off
+SET enable_seqscan = off
 SET enable_bitmapscan = off
 AS $function$
 DECLARE

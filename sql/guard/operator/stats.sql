@@ -21,6 +21,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET jit = off
+SET enable_seqscan = off
 SET enable_bitmapscan = off
 AS $function$
 DECLARE
@@ -50,7 +51,11 @@ BEGIN
     SELECT c.reltuples / c.relpages INTO v_density
       FROM pg_class AS c
      WHERE c.oid = 'guard.idempotency_keys'::regclass AND c.relpages > 0 AND c.reltuples > 0;
-    IF v_pages <= c_pages OR v_density IS NULL THEN
+    IF v_pages > c_pages AND v_density IS NULL THEN
+        SELECT count(*)::float8 / c_pages INTO v_density
+          FROM guard.idempotency_keys TABLESAMPLE SYSTEM (100.0 * c_pages / v_pages);
+    END IF;
+    IF v_pages <= c_pages THEN
         SELECT count(*) FILTER (WHERE k.expires_at > v_now OR k.note IS NOT NULL),
                count(*) FILTER (WHERE k.expires_at <= v_now AND k.note IS NULL)
           INTO completed, expired

@@ -11,6 +11,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
 AS $function$
 -- @plpgsql_check_options: performance_warnings = off, security_warnings = off, extra_warnings = off
 DECLARE

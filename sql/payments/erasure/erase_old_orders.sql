@@ -14,6 +14,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE

@@ -6,6 +6,7 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
 AS $function$
 BEGIN
     RETURN (SELECT coalesce(jsonb_agg(to_jsonb(n.*) ORDER BY n.merchant, n.provider), '[]')

@@ -5,6 +5,9 @@ LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET jit = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
 DECLARE
@@ -19,7 +22,8 @@ BEGIN
           FROM payments.outbox AS e
          WHERE (p_merchant IS NULL OR e.merchant = p_merchant)
            AND (e.order_id = p_order_id
-                OR p_order_id IS NULL AND e.delivered_at IS NULL AND e.withdrawn_at IS NULL AND (e.feed_position IS NULL OR e.attempts > 0))
+                OR p_order_id IS NULL AND coalesce(e.delivered_at, e.withdrawn_at) IS NULL
+                   AND (e.feed_position IS NULL OR e.attempts > 0))
          ORDER BY e.created_at
          LIMIT p_limit
     LOOP

@@ -1,4 +1,7 @@
 -- Counts the work that waits for the reconciler, for webhook delivery and for review.
+--
+-- The events of a shop that neither polls nor takes webhooks wait for ever. So at most c_events are read, and a larger
+-- number is PostgreSQL's estimate. A Citus coordinator has no such estimate, and counts them all.
 CREATE OR REPLACE FUNCTION payments.backlog()
 RETURNS TABLE (
     due_charges       bigint,
@@ -15,22 +18,33 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET jit = off
 AS $function$
 DECLARE
+    c_events   CONSTANT int := 10000;
     v_now      timestamptz := clock_timestamp();
     v_refusals bigint;
     v_oldest   timestamptz;
 BEGIN
-    SELECT count(*), min(c.due_at) INTO due_charges, oldest_due_charge
-      FROM payments.movements AS c WHERE c.kind = 'charge' AND c.due_at <= v_now;
-    SELECT count(*), min(r.due_at) INTO due_refunds, oldest_due_refund
-      FROM payments.movements AS r WHERE r.kind <> 'charge' AND r.due_at <= v_now;
+    SELECT count(*) FILTER (WHERE m.kind = 'charge'), min(m.due_at) FILTER (WHERE m.kind = 'charge'),
+           count(*) FILTER (WHERE m.kind <> 'charge'), min(m.due_at) FILTER (WHERE m.kind <> 'charge')
+      INTO due_charges, oldest_due_charge, due_refunds, oldest_due_refund
+      FROM payments.movements AS m WHERE m.due_at <= v_now;
     SELECT count(*), min(r.due_at) INTO v_refusals, v_oldest FROM payments.refusals AS r WHERE r.due_at <= v_now;
     due_refunds := due_refunds + v_refusals;
     oldest_due_refund := least(oldest_due_refund, v_oldest);
     SELECT count(*), min(e.created_at) INTO undelivered, oldest_effect
-      FROM payments.outbox AS e WHERE e.delivered_at IS NULL AND e.withdrawn_at IS NULL
-       AND (e.feed_position IS NULL OR e.attempts > 0);
+      FROM (SELECT e.created_at FROM payments.outbox AS e
+             WHERE coalesce(e.delivered_at, e.withdrawn_at) IS NULL AND (e.feed_position IS NULL OR e.attempts > 0)
+             ORDER BY e.created_at LIMIT c_events) AS e;
+    IF undelivered = c_events AND payments.get_node_role() = 'single' THEN
+        SELECT greatest(undelivered, max(c.reltuples)::bigint) INTO undelivered
+          FROM pg_class AS c WHERE c.oid = to_regclass('payments.outbox_undelivered');
+    ELSIF undelivered = c_events THEN
+        SELECT count(*) INTO undelivered FROM payments.outbox AS e
+         WHERE coalesce(e.delivered_at, e.withdrawn_at) IS NULL AND (e.feed_position IS NULL OR e.attempts > 0);
+    END IF;
     SELECT count(*), min(s.opened_at) INTO open_cases, oldest_case
       FROM payments.cases AS s WHERE s.resolved_at IS NULL;
     RETURN NEXT;

@@ -6,14 +6,17 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
 AS $function$
 DECLARE
     v_before timestamptz := clock_timestamp() - interval '1 hour';
 BEGIN
-    SELECT count(*), min(o.refused_at) INTO orders, oldest
-      FROM payments.refusals AS r
-      JOIN payments.orders AS o ON o.merchant = r.merchant AND o.order_id = r.order_id
-     WHERE r.owed IS NOT FALSE AND o.refused_at < v_before;
+    -- With a join, the planner could start from the orders.
+    SELECT count(*), min(w.refused_at) INTO orders, oldest
+      FROM (SELECT (SELECT o.refused_at FROM payments.orders AS o
+                     WHERE o.merchant = r.merchant AND o.order_id = r.order_id)
+              FROM payments.refusals AS r WHERE r.owed IS NOT FALSE) AS w (refused_at)
+     WHERE w.refused_at < v_before;
 END;
 $function$;
 

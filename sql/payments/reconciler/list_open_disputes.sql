@@ -12,9 +12,9 @@ DECLARE
     v_since timestamptz := clock_timestamp() - interval '180 days';
 BEGIN
     RETURN QUERY
-    SELECT coalesce(c.number, c.order_id)::text, d.trade_no::text
+    SELECT (SELECT coalesce(c.number, c.order_id)::text FROM payments.movements AS c
+             WHERE c.merchant = d.merchant AND c.movement_id = d.of_id), d.trade_no::text
       FROM payments.movements AS d
-      JOIN payments.movements AS c ON c.merchant = d.merchant AND c.movement_id = d.of_id
      WHERE d.kind <> 'charge' AND d.kind COLLATE "C" = 'dispute' AND d.created_at >= v_since
        AND (d.status = 'pending' AND d.account = p_account AND d.provider = p_provider) IS TRUE
      ORDER BY d.created_at;
