@@ -218,3 +218,11 @@ groups:
         annotations:
           summary: "Keys that expired {{ $value | humanizeDuration }} ago are not deleted."
           runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncepurgebehind
+
+      - alert: PayonceSnapshotOld
+        expr: max by (job) (payonce_db_oldest_snapshot_age_transactions) > 50000
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A snapshot is {{ $value }} transactions old, and slows the queues: `payonce doctor`."
+          runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncesnapshotold

@@ -272,6 +272,27 @@ tests:
               summary: "2 refused orders have no refund after an hour: `payonce orders list --state owed`."
               runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncerefusalunrefunded
 
+  - name: "PayonceSnapshotOld"
+    interval: 1m
+    input_series:
+      - series: 'payonce_db_oldest_snapshot_age_transactions{job="payonce",instance="a"}'
+        values: '0+10000x60'
+      - series: 'payonce_db_oldest_snapshot_age_transactions{job="payonce-short-dump",instance="a"}'
+        values: '0x19 0+10000x25 0x15'
+      - series: 'payonce_db_oldest_snapshot_age_transactions{job="payonce-quiet-shop",instance="a"}'
+        values: '0+100x60'
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: PayonceSnapshotOld
+        exp_alerts: []
+      - eval_time: 45m
+        alertname: PayonceSnapshotOld
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: payonce}
+            exp_annotations:
+              summary: "A snapshot is 450000 transactions old, and slows the queues: `payonce doctor`."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncesnapshotold
+
   - name: "PayonceCasesOpen"
     interval: 1m
     input_series:

@@ -30,6 +30,7 @@ const (
 	ConnectionPlain      Code = "connection_plain"
 	ConnectionUnverified Code = "connection_unverified"
 	ClockSkew            Code = "clock_skew"
+	SnapshotOld          Code = "snapshot_old"
 	SchemaMissing        Code = "schema_missing"
 	SchemaOld            Code = "schema_old"
 	SchemaNew            Code = "schema_new"
@@ -142,6 +143,8 @@ var catalogue = map[Code]explanation{
 	ClockSkew: {Warning, "Valid provider webhooks may be rejected as too old: their times are compared with this machine's " +
 		"clock. Keys are safe, since the database's clock alone counts for them.",
 		"Synchronise both clocks, for instance with chrony."},
+	SnapshotOld: {Note, "PostgreSQL keeps every row version since then, so queues and stock get slower with each request.",
+		"Let a backup finish. Otherwise end the transaction, or the standby's long query, or drop the unused slot."},
 	SchemaMissing: {Problem, "payonce is not installed in this database: every request fails.",
 		"Check the name of the database. If it is right, run `payonce migrate`; for the guard alone: `payonce sql | psql`."},
 	SchemaOld: {Problem, "The database is older than this program: `payonce serve` refuses to start.",

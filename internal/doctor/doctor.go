@@ -97,6 +97,7 @@ func checks() []check {
 		{"pooler", checkPooler, always},
 		{"transport", checkTransport, always},
 		{"clock", checkClock, always},
+		{"oldest snapshot", checkSnapshot, always},
 		{"schema", checkSchema, always},
 		{"guard version", checkGuardVersion, callsGuard},
 		{"a request", checkRequest, callsGuard},

@@ -310,6 +310,8 @@ var provenElsewhere = map[Code]string{
 	ProviderWebhook:      "TestAskProvidersProbesPermissions",
 	ProviderAnswer:       "TestEachTroubleIsAFinding",
 
+	SnapshotOld: "TestOldSnapshots",
+
 	ProviderCertificateExpiring: "TestExpiringCertificateIsReported",
 }
 

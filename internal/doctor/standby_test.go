@@ -81,8 +81,10 @@ func startStandby(t *testing.T, server *pgtest.Instance, primary *pgx.Conn, name
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	require.NoError(t, os.Chmod(dir, 0o755)) // PostgreSQL's account must be able to enter the folder
 	standby, err := server.Replicate(t.Context(), name, "", localpg.Options{
-		DataDir:  dir,
-		Settings: map[string]string{"max_connections": "300", "shared_preload_libraries": ""},
+		DataDir: dir,
+		Settings: map[string]string{
+			"max_connections": "300", "max_prepared_transactions": "1", "shared_preload_libraries": "",
+		},
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = standby.Stop(context.WithoutCancel(t.Context())) })

@@ -133,6 +133,12 @@ func IsLockTimeout(err error) bool {
 	return errors.As(err, &reported) && reported.Code == "55P03"
 }
 
+// IsDenied reports whether the role lacks a privilege for the statement.
+func IsDenied(err error) bool {
+	refused, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refused.Code == "42501"
+}
+
 // IsUniqueViolation reports whether err is a violation of the named unique index.
 func IsUniqueViolation(err error, index string) bool {
 	var reported *pgconn.PgError

@@ -102,7 +102,7 @@ func New(pool *pgxpool.Pool, log *slog.Logger, readings ...Reading) *Metrics {
 	m.registry.MustRegister(
 		m.requests, m.requestSeconds, m.claims, m.takeovers, m.attempts, m.providerCalls, m.providerSeconds,
 		m.notifications, m.findings, m.unguardedKeys, m.prevented,
-		newPoolCollector(pool), newReader(pool, log, readings),
+		newPoolCollector(pool), newReader(pool, log, append([]Reading{snapshotReading}, readings...)),
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		collectors.NewBuildInfoCollector(), buildInfo(), m.accountRefusals,
 	)

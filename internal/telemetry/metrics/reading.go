@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/payonce/payonce/internal/database/postgres"
 )
 
 // Reading is a query that returns one row at scrape time. Each column must be a double precision, and becomes one
@@ -17,6 +19,8 @@ type Reading struct {
 	Name   string
 	SQL    string
 	Gauges []Gauge
+	// Optional means that the gauges are left out, without a failure, if the role may not run the query.
+	Optional bool
 }
 
 // Gauge describes the metric for one column of a Reading's query. Label, if set, holds the name and the value of a
@@ -101,7 +105,7 @@ func (r *reader) Collect(metrics chan<- prometheus.Metric) {
 			continue
 		}
 		if values == nil {
-			continue // the first reading is still running
+			continue // the first reading is still running, or an optional one is denied
 		}
 		gauge(r.success, 1, one.reading.Name)
 		gauge(r.age, time.Since(at).Seconds(), one.reading.Name)
@@ -184,7 +188,11 @@ func (c *cached) ask() ([]float64, error) {
 	for i := range columns {
 		targets[i] = &columns[i]
 	}
-	if err := c.pool.QueryRow(ctx, c.reading.SQL).Scan(targets...); err != nil {
+	err := c.pool.QueryRow(ctx, c.reading.SQL).Scan(targets...)
+	if c.reading.Optional && postgres.IsDenied(err) {
+		return nil, nil
+	}
+	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", c.reading.Name, err)
 	}
 	values := make([]float64, len(columns))

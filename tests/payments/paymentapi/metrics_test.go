@@ -140,7 +140,19 @@ func TestMetricsOfOrdersRefundsAndWebhooks(t *testing.T) {
 		  FROM (VALUES ('alipay', 5, false), ('alipay', 3, false), ('wechat', 2, false), ('wechat', 2, true), ('2c2p', 90, false))
 		       AS k (provider, ago, funds)`)
 
+	// Only the first of these refusals is both late and still owed.
+	h.exec(`INSERT INTO payments.orders
+		       (order_id, merchant, amount, currency, status, created_at, updated_at, refused_at)
+		VALUES ('late', 'shop', 1, 'CNY', 'pending', now(), now(), now() - interval '61 minutes'),
+		       ('recent', 'shop', 1, 'CNY', 'pending', now(), now(), now() - interval '50 minutes'),
+		       ('refunded', 'shop', 1, 'CNY', 'pending', now(), now(), now() - interval '1 day')`)
+	h.exec(`INSERT INTO payments.refusals (order_id, merchant, provider, owed)
+		VALUES ('late', 'shop', 'alipay', true), ('recent', 'shop', 'alipay', true),
+		       ('refunded', 'shop', 'alipay', false)`)
+
 	got := h.scrape()
+	require.EqualValues(t, 1, got.Value("refusals_unrefunded"))
+	require.EqualValues(t, 1, got.Value("db_reading_success", "reading", "snapshot"))
 	require.EqualValues(t, 2, got.Value("statements_overdue"))
 	require.EqualValues(t, 1, got.Value("claims_total", "work", "order", "outcome", "claimed"))
 	require.EqualValues(t, 1, got.Value("claims_total", "work", "order", "outcome", "order_taken"))
