@@ -444,6 +444,8 @@ SELECT concat_ws(': ', p.oid::regprocedure, c.lineno, c.level, c.message, c.deta
  WHERE p.pronamespace IN ` + ourSchemas + `
    AND p.prolang = (SELECT l.oid FROM pg_language AS l WHERE l.lanname = 'plpgsql')
    AND NOT (coalesce(obj_description(p.oid, 'pg_proc'), '') LIKE 'Of schema version %' AND c.level IN ('warning extra', 'performance'))
+   -- The first COMMIT of start is meant to fail. A pragma there would be a statement that every request runs.
+   AND NOT (p.proname = 'start' AND c.message = 'cannot commit while a subtransaction is active')
  ORDER BY 1`
 
 // Each function of the guard is called by a test of this package, or is an internal part of another function.

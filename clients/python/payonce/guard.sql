@@ -6007,7 +6007,6 @@ BEGIN
     -- This block only improves an error message. Its COMMIT always fails, but with this text only if the caller has a
     -- transaction. On a server with another language, the next COMMIT refuses that caller.
     BEGIN
-        PERFORM 'pragma:disable:check'; -- plpgsql_check reports that failure
         COMMIT;
     EXCEPTION
         WHEN invalid_transaction_termination THEN
