@@ -113,16 +113,23 @@ BEGIN
 END;
 $do$`
 
-// missingIndexes adds the index of migration 034 to the guard's. A failed build leaves an invalid index with its name.
+// missingIndexes adds the indexes that migrations defer to the guard's. A failed build leaves an invalid index with its
+// name.
 const missingIndexes = `SELECT guard.missing_indexes()
 UNION ALL
 SELECT s.statement
-  FROM (SELECT pg_catalog.bool_and(x.indisvalid) AS valid FROM pg_catalog.pg_index AS x
-         WHERE x.indexrelid = pg_catalog.to_regclass('payments.refusals_owed')) AS i,
+  FROM (VALUES
+           ('refusals_owed', 'refusals (order_id) WHERE owed IS NOT FALSE'),
+           ('outbox_undelivered', 'outbox (created_at)
+             WHERE coalesce(delivered_at, withdrawn_at) IS NULL AND (feed_position IS NULL OR attempts > 0)'),
+           ('orders_lanes', 'orders (merchant, lane, created_at) WHERE lane IS NOT NULL'),
+           ('cases_kind', 'cases (kind COLLATE "POSIX", resolved_at)')
+       ) AS w (name, definition),
+       LATERAL (SELECT pg_catalog.bool_and(x.indisvalid) AS valid FROM pg_catalog.pg_index AS x
+                 WHERE x.indexrelid = pg_catalog.to_regclass('payments.' || w.name)) AS i,
        LATERAL (VALUES
-           (i.valid IS FALSE, 'DROP INDEX CONCURRENTLY payments.refusals_owed'),
-           (i.valid IS NOT TRUE,
-            'CREATE INDEX CONCURRENTLY refusals_owed ON payments.refusals (order_id) WHERE owed IS NOT FALSE')
+           (i.valid IS FALSE, 'DROP INDEX CONCURRENTLY payments.' || w.name),
+           (i.valid IS NOT TRUE, 'CREATE INDEX CONCURRENTLY ' || w.name || ' ON payments.' || w.definition)
        ) AS s (due, statement)
  WHERE s.due`
 

@@ -110,11 +110,12 @@ func New(ctx context.Context, options Options) (*Console, error) {
 			return nil, err
 		}
 	}
-	c.handler = httpserver.Observed(options.Log, options.Metrics, c.routes()) //nolint:contextcheck // each request has its own context
+	c.handler = httpserver.Observed(options.Log, options.Metrics, c.Routes()) //nolint:contextcheck // each request has its own context
 	return c, nil
 }
 
-func (c *Console) routes() http.Handler {
+// Routes returns a router with every page and form.
+func (c *Console) Routes() *mux.Router {
 	router := mux.NewRouter()
 	get := []string{http.MethodGet, http.MethodHead}
 	router.HandleFunc(Root+"/assets/{name}", c.asset).Methods(get...)

@@ -32,6 +32,7 @@ var folderSteps = []struct {
 	folders []string
 }{
 	{"server", []string{"tests/guard/guardmodel/failover", "tests/payments/chaos"}}, // These run the program.
+	{"server", []string{"tests/payments/growth"}},                                   // It reads the console.
 	{"examples", []string{"bench", "examples", "tests/payments/shops"}},
 	{"guard", []string{"tests/guard", "internal/guard"}},
 	{"payments", []string{"tests/payments"}},

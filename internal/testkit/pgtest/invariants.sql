@@ -30,3 +30,15 @@ ALTER TABLE payments.movements ADD CONSTRAINT open_is_due CHECK (status IN ('suc
 ALTER TABLE payments.movements ADD CONSTRAINT in_flight_has_time CHECK (request_state <> 'in_flight' OR sent_at IS NOT NULL);
 ALTER TABLE payments.movements ADD CONSTRAINT accepted_is_settled CHECK (
     status NOT IN ('pending', 'succeeded') OR request_state = 'settled' OR (kind, status, request_state) = ('refund', 'pending', 'unsent'));
+
+-- The short cut that orders.uneventful allows gives the same order as the full rule.
+DECLARE
+    v_order payments.orders;
+    v_state payments.order_state;
+BEGIN
+    FOR v_order IN SELECT * FROM payments.orders AS o WHERE o.uneventful AND o.status = 'paid' LOOP
+        v_state := payments.build_order_state(v_order);
+        v_order.withheld := true; -- Only is_plainly_paid reads it.
+        ASSERT v_state::text = payments.build_order_state(v_order)::text, v_order.order_id || ' is not plainly paid';
+    END LOOP;
+END;

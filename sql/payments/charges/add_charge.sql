@@ -74,7 +74,10 @@ BEGIN
     END IF;
 
     UPDATE payments.orders AS o
-       SET status = 'processing', open_charge_id = v_row.movement_id, fast_path = false, due_at = NULL, expires_at = v_expiry, updated_at = v_now
+       SET status = 'processing', open_charge_id = v_row.movement_id, fast_path = false, due_at = NULL,
+           expires_at = v_expiry, updated_at = v_now,
+           lane = regexp_replace(replace(o.lane, ' ' || v_row.provider, ''), '^[a-z_]+', 'paid')
+                  || ' ' || v_row.provider
      WHERE o.merchant = p_order.merchant AND o.order_id = p_order.order_id AND o.open_charge_id IS DISTINCT FROM v_row.movement_id;
     RETURN payments.build_result(p_outcome => 'claimed', p_fence => p_request.fence, p_attempt => v_row);
 END;

@@ -38,6 +38,8 @@ DECLARE
     v_paid_at timestamptz := CASE WHEN p_evidence.paid_at >= p_charge.created_at - interval '10 minutes' THEN p_evidence.paid_at END;
     -- Nothing is refunded automatically if some of the money has gone back already.
     v_refund  boolean := p_evidence.refunded IS NOT TRUE AND p_evidence.dispute_amount IS NULL;
+    -- The shop is told to deliver if the provider reports no refund, or only a partial one.
+    v_confirm boolean := (p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount) IS TRUE;
 BEGIN
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
     v_refund := v_refund AND (p_auto_refund OR v_order.refused_at IS NOT NULL);
@@ -71,11 +73,11 @@ BEGIN
     END IF;
 
     UPDATE payments.orders AS o
-       SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, fast_path = false, due_at = NULL, updated_at = v_now
+       SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, fast_path = false,
+           due_at = NULL, updated_at = v_now,
+           lane = regexp_replace(o.lane, '^[a-z_]+', 'paid'), uneventful = o.uneventful AND v_confirm
      WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
-    -- Tell the shop to deliver if the provider reports no refund, or only a partial one. If it reports a refund
-    -- without an amount, open a case instead.
-    IF p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount THEN
+    IF v_confirm THEN
         PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'order_confirmation');
     ELSIF p_evidence.refunded_total IS NULL THEN
         PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'refunded_at_provider');

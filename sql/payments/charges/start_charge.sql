@@ -89,9 +89,11 @@ BEGIN
     END IF;
 
     INSERT INTO payments.orders (
-        order_id, merchant, listed, amount, currency, status, open_charge_id, fast_path, metadata, expires_at, created_at, updated_at)
+        order_id, merchant, listed, amount, currency, status, open_charge_id, fast_path, metadata, expires_at,
+        created_at, updated_at, lane, uneventful)
     VALUES (
-        p_order_id, p_merchant, p_account <> '', p_amount, p_currency, 'processing', p_charge_id, true, p_metadata, v_now + p_checkout, v_now, v_now)
+        p_order_id, p_merchant, p_account <> '', p_amount, p_currency, 'processing', p_charge_id, true, p_metadata,
+        v_now + p_checkout, v_now, v_now, 'paid ' || p_provider, true)
     ON CONFLICT DO NOTHING;
     IF FOUND AND p_number IS NOT NULL THEN
         -- due_at is five seconds from now, which is the first wait that schedule_query would return. The value is

@@ -21,6 +21,9 @@ DECLARE
 BEGIN
     SELECT * INTO v_order
       FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
+    IF v_order.uneventful THEN
+        PERFORM payments.mark_eventful(p_merchant => p_merchant, p_order_id => p_order_id);
+    END IF;
     IF v_order.paid_charge_id IS NULL THEN
         RETURN;
     ELSIF v_order.refused_at IS NOT NULL THEN

@@ -20,7 +20,8 @@ BEGIN
     DELETE FROM payments.reference_lookups;
     DELETE FROM payments.refusals;
     UPDATE payments.cases AS c SET resolved_at = v_now, resolved_by = 'detach-copy', reason = 'belongs to the original database' WHERE c.resolved_at IS NULL;
-    UPDATE payments.orders AS o SET due_at = NULL, cancelled_at = coalesce(o.cancelled_at, v_now), fast_path = false
+    UPDATE payments.orders AS o
+       SET due_at = NULL, cancelled_at = coalesce(o.cancelled_at, v_now), fast_path = false, lane = '?'
      WHERE o.status IN ('pending', 'processing');
     UPDATE payments.movements AS m SET account = v_frozen || m.account, due_at = NULL, rechecks = 0 WHERE NOT starts_with(m.account, '(copy of ');
     GET DIAGNOSTICS attempts = ROW_COUNT;

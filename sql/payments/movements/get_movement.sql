@@ -19,7 +19,8 @@ BEGIN
         SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = 'ch_' || substr(p_movement_id, 4);
         SELECT * INTO v_row
           FROM payments.movements AS m
-         WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id AND m.kind = 'refund'
+         WHERE m.merchant = p_merchant AND m.order_id = v_charge.order_id AND m.of_id = v_charge.movement_id
+           AND (m.kind = 'refund') IS TRUE
            AND m.amount = v_charge.amount AND m.status = 'succeeded'
          LIMIT 1;
     END IF;

@@ -12,6 +12,8 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_hashjoin = off
+SET enable_mergejoin = off
 SET jit = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
@@ -20,8 +22,10 @@ BEGIN
     SELECT DISTINCT ON (d.merchant, d.order_id, d.charge_id) d.merchant::text, d.order_id::text, d.charge_id::text, (ARRAY['open', 'lost', 'reported', 'won'])[d.rank]
       FROM (SELECT m.merchant, m.order_id, m.of_id, CASE m.status WHEN 'succeeded' THEN 2 WHEN 'failed' THEN 4 ELSE 1 END
               FROM payments.movements AS m
-             WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'dispute' AND m.created_at >= coalesce(p_since, '-infinity')
-               AND (p_order_ids IS NULL OR m.order_id = ANY (p_order_ids))
+             WHERE CASE WHEN p_order_ids IS NOT NULL
+                        THEN m.order_id = ANY (p_order_ids) AND (m.kind = 'dispute') IS TRUE
+                        ELSE m.kind <> 'charge' AND m.kind COLLATE "C" = 'dispute'
+                             AND m.created_at >= coalesce(p_since, '-infinity') END
             UNION ALL
             SELECT m.merchant, m.order_id, m.movement_id, 3
               FROM payments.cases AS c

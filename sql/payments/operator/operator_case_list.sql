@@ -17,6 +17,11 @@ LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_hashjoin = off
+SET enable_mergejoin = off
+SET jit = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
 DECLARE
@@ -47,12 +52,14 @@ BEGIN
           FROM payments.cases AS s
          CROSS JOIN LATERAL (SELECT (s.detail ->> 'respond_by')::timestamptz) AS d (due_at)
          WHERE (p_case_id IS NULL OR s.case_id = p_case_id)
-           AND (p_kind IS NULL OR s.kind = p_kind)
+           AND (p_kind IS NULL OR s.kind = p_kind COLLATE "POSIX")
            AND (p_order_id IS NULL OR s.order_id = p_order_id)
            AND (p_merchant IS NULL OR s.merchant = p_merchant COLLATE "POSIX")
            AND (p_state IS NULL OR p_state = 'open' AND s.resolved_at IS NULL OR p_state = 'resolved' AND s.resolved_at IS NOT NULL)
            AND (p_older_than IS NULL OR s.opened_at <= v_now - p_older_than)
            AND (p_from IS NULL OR s.opened_at >= p_from)
+           -- This follows from the line above, unless a clock has jumped, and ends the scan of the index.
+           AND (p_from IS NULL OR p_state IS DISTINCT FROM 'resolved' OR s.resolved_at >= p_from - interval '1 day')
            AND (p_until IS NULL OR s.opened_at < p_until)
            AND (v_resolved IS NULL OR s.resolved_at <= v_resolved)
            AND (p_after IS NULL OR s.resolved_at IS DISTINCT FROM v_resolved

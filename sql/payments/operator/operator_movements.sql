@@ -17,6 +17,9 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_hashjoin = off
+SET enable_mergejoin = off
 SET jit = off
 AS $function$
 -- The query is dynamic, so that each combination of filters gets its own plan.
@@ -42,6 +45,7 @@ DECLARE
     v_last  jsonb;
     v_rows  jsonb;
     v_ids   text[];
+    v_since timestamptz;
 BEGIN
     IF p_kind IS NULL OR p_kind NOT IN ('charge', 'refund') THEN
         RAISE EXCEPTION 'p_kind must be charge or refund' USING ERRCODE = 'IK014';
@@ -50,9 +54,20 @@ BEGIN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK014';
     END IF;
     IF p_status = 'disputed' THEN
+        -- Early releases made charge IDs that have no time and sort anywhere, so a window would miss those charges.
+        PERFORM 1 FROM payments.movements AS m
+          WHERE m.movement_id >= payments.charge_id_at(p_at => now() + interval '1 year') AND m.movement_id < 'ch_~'
+          LIMIT 1;
+        IF NOT FOUND AND p_kind = 'charge' THEN
+            v_since := payments.find_dispute_window(
+                p_from => p_from, p_until => least(p_until, (p_after ->> 'at')::timestamptz), p_size => p_limit);
+        END IF;
+        IF v_since IS NOT NULL THEN
+            v_last := jsonb_build_object('at', v_since, 'id', payments.charge_id_at(p_at => v_since));
+        END IF;
         SELECT format('SELECT m.* FROM payments.movements AS m WHERE m.movement_id = ANY (%L::text[]) OFFSET 0', array_agg(d.charge_id))
           INTO v_of
-          FROM payments.list_disputed_charges(p_since => p_from) AS d;
+          FROM payments.list_disputed_charges(p_since => coalesce(v_since, p_from)) AS d;
     ELSIF p_merchant IS NOT NULL AND c_read > (
         SELECT count(*) FROM (SELECT 1 FROM payments.orders AS o WHERE o.merchant COLLATE "POSIX" = p_merchant LIMIT c_read) AS f)
     THEN
@@ -64,7 +79,8 @@ BEGIN
     END IF;
 
     IF NOT v_apart THEN
-        v_key := format('m.movement_id >= %L AND m.movement_id < %L', payments.charge_id_at(p_at => coalesce(p_from, '-infinity')),
+        v_key := format('m.movement_id >= %L AND m.movement_id < %L',
+                        payments.charge_id_at(p_at => coalesce(v_since, p_from, '-infinity')),
                         coalesce(p_after ->> 'id', payments.charge_id_at(p_at => coalesce(p_until, 'infinity'))));
     ELSE
         v_key := format('(m.kind <> ''charge'' OR m.failure_kind IS NOT NULL) AND m.kind COLLATE "C" = %L AND m.created_at >= %L AND m.created_at < %L',

@@ -4,6 +4,8 @@
 -- have an index of their own. Without such a filter, the list combines two sources. Most orders were created together
 -- with their only charge, and are found by the time in that charge's ID. The rest are found through the partial index
 -- orders_exceptions.
+--
+-- Plans: the settings and OFFSET 0 make every join look its rows up one by one, whatever the planner's statistics.
 CREATE OR REPLACE FUNCTION payments.operator_orders(
     p_merchant text DEFAULT NULL,
     p_status   text DEFAULT NULL,
@@ -20,6 +22,9 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET enable_hashjoin = off
+SET enable_mergejoin = off
 SET jit = off
 AS $function$
 -- The query is dynamic, so that each combination of filters gets its own plan.
@@ -33,8 +38,10 @@ DECLARE
     v_until timestamptz := coalesce(least(p_until, (p_after ->> 'at')::timestamptz + interval '1 microsecond'), 'infinity');
     v_where text;
     v_all   boolean;
+    v_at    text;
     v_of    text;
     v_last  timestamptz;
+    v_since timestamptz;
     v_rows  jsonb;
     v_next  jsonb;
 BEGIN
@@ -42,10 +49,11 @@ BEGIN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK014';
     END IF;
     IF p_status = 'disputed' THEN
+        v_since := payments.find_dispute_window(p_from => v_from, p_until => v_until, p_size => p_limit);
         SELECT format('o.order_id = ANY (%L::text[]) AND o.merchant || chr(1) || o.order_id = ANY (%L::text[])',
                       array_agg(d.order_id), array_agg(d.merchant || chr(1) || d.order_id))
           INTO v_where
-          FROM payments.list_disputed_charges(p_since => p_from) AS d;
+          FROM payments.list_disputed_charges(p_since => coalesce(v_since, p_from)) AS d;
     ELSIF p_status = 'owed' THEN
         SELECT format('o.order_id = ANY (%L::text[]) AND o.merchant || chr(1) || o.order_id = ANY (%L::text[])',
                       array_agg(d.order_id), array_agg(d.merchant || chr(1) || d.order_id))
@@ -67,15 +75,20 @@ BEGIN
         WHEN p_merchant IS NOT NULL THEN format('o.merchant COLLATE "POSIX" = %L', p_merchant) END;
     v_all := v_where IS NULL;
     v_where := coalesce(v_where, c_apart);
-    v_of := format('SELECT o.*, o.created_at AS at, o.order_id || chr(1) || o.merchant AS key FROM payments.orders AS o
-                     WHERE %s AND o.created_at >= $1 AND o.created_at < $2', v_where);
-    EXECUTE format('SELECT o.created_at FROM payments.orders AS o WHERE %s AND o.created_at >= $1 AND o.created_at < $2
-                     ORDER BY o.created_at DESC OFFSET %s LIMIT 1', v_where, v_read) INTO v_last USING v_from, v_until;
+    -- Orders that are known by ID must not be looked for in an index of times.
+    v_at := CASE WHEN starts_with(v_where, 'o.order_id') THEN 'o.created_at + interval ''0''' ELSE 'o.created_at' END;
+    v_of := format('SELECT o.*, %2$s AS at, o.order_id || chr(1) || o.merchant AS key FROM payments.orders AS o
+                     WHERE %1$s AND %2$s >= $1 AND %2$s < $2', v_where, v_at);
+    EXECUTE format('SELECT o.at FROM (%s) AS o ORDER BY o.at DESC OFFSET %s LIMIT 1', v_of, v_read)
+       INTO v_last USING v_from, v_until;
+    v_last := greatest(v_last, v_since);
     IF v_all THEN
         v_of := v_of || $query$ UNION ALL
             SELECT o.*, coalesce(payments.charge_time(p_charge_id => m.movement_id), o.created_at), m.movement_id
               FROM payments.movements AS m
-              JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id AND o.fast_path AND o.refunded = 0
+              JOIN LATERAL (SELECT * FROM payments.orders AS k
+                             WHERE k.merchant = m.merchant AND k.order_id = m.order_id OFFSET 0) AS o
+                ON o.fast_path AND o.refunded = 0
              WHERE m.kind = 'charge' AND m.movement_id >= payments.charge_id_at(p_at => $1)
                AND m.movement_id < payments.charge_id_at(p_at => $2 + interval '1 millisecond')
             $query$;
@@ -95,7 +108,8 @@ BEGIN
                    AND ($4 IS NULL OR o.merchant = $4) AND ($5 IS NULL OR o.status = $5)
                    AND ($8 IS NULL OR o.amount::bigint <@ coalesce($8 ->> o.currency, $8 ->> '')::int8range)
                    AND ($6 IS NULL OR EXISTS (
-                       SELECT 1 FROM payments.movements AS c WHERE c.merchant = o.merchant AND c.order_id = o.order_id AND c.kind = 'charge' AND c.provider = $6))
+                       SELECT 1 FROM payments.movements AS c WHERE c.merchant = o.merchant AND c.order_id = o.order_id
+                          AND c.kind = 'charge' AND c.provider = $6 OFFSET 0))
                  ORDER BY o.at DESC, o.key DESC
                  LIMIT $7) AS r
         $query$, v_of) INTO v_rows USING coalesce(v_last, v_from), v_until, p_after, p_merchant,

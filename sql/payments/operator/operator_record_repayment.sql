@@ -107,6 +107,7 @@ BEGIN
         v_charge.movement_id, p_merchant, coalesce(v_replaced.idempotency_key, ''), coalesce(v_replaced.fence, 0), v_charge.provider, v_charge.account,
         btrim(p_reference), false, p_amount, v_charge.currency, v_replaced.metadata, 'processing', 'manual', v_now, v_now)
     RETURNING m.* INTO v_row;
+    PERFORM payments.mark_eventful(p_merchant => p_merchant, p_order_id => p_order_id);
     v_evidence.result := 'succeeded';
     v_row := payments.apply_transition(p_attempt => v_row, p_evidence => v_evidence);
     PERFORM payments.write_journal(p_attempt => v_row, p_event => 'operator_record_repayment',

@@ -26,7 +26,8 @@ BEGIN
     v_state.refunding := v_delivery.refunding;
     SELECT coalesce(sum(m.amount), 0)::bigint INTO v_state.disputed
       FROM payments.movements AS m
-     WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id AND m.of_id = p_order.paid_charge_id AND m.kind = 'dispute'
+     WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id AND m.of_id = p_order.paid_charge_id
+       AND (m.kind = 'dispute') IS TRUE
        AND m.status IN ('pending', 'succeeded');
     RETURN v_state;
 END;

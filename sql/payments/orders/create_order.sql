@@ -43,9 +43,10 @@ BEGIN
     END IF;
 
     v_now := clock_timestamp();
-    INSERT INTO payments.orders (order_id, merchant, amount, currency, status, expires_at, explicit_expiry, due_at, created_at, updated_at, listed, metadata)
+    INSERT INTO payments.orders (order_id, merchant, amount, currency, status, expires_at, explicit_expiry, due_at,
+                                 created_at, updated_at, listed, metadata, lane, uneventful)
     VALUES (p_order_id, p_merchant, p_amount, p_currency, 'pending', p_expires_at, p_expires_at IS NOT NULL, p_expires_at, v_now, v_now,
-            p_listed, p_metadata)
+            p_listed, p_metadata, 'pending', true)
     ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN
         -- If recovery has rebuilt this order from its payment (adopted), this request repeats the one whose commit was

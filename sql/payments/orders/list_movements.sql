@@ -20,6 +20,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
 SET jit = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
@@ -47,8 +48,8 @@ BEGIN
     IF cardinality(v_orders) < c_small OR v_found IS NOT NULL THEN
         v_ids := ARRAY(
             SELECT m.movement_id FROM payments.movements AS m
-             WHERE m.merchant = p_merchant AND m.order_id = ANY (v_orders) AND m.kind = p_kind AND NOT m.superseded
-               AND (v_found IS NULL OR m.movement_id = ANY (v_found))
+             WHERE m.merchant = p_merchant AND m.order_id = ANY (v_orders) AND (m.kind = p_kind) IS TRUE
+               AND NOT m.superseded AND (v_found IS NULL OR m.movement_id = ANY (v_found))
                AND CASE WHEN m.kind = 'charge' THEN m.movement_id < v_before_id ELSE (m.created_at, m.movement_id) < (v_before, v_before_id) END
              ORDER BY CASE WHEN m.kind <> 'charge' THEN m.created_at END DESC, m.movement_id DESC
              LIMIT p_limit);

@@ -1,4 +1,8 @@
 -- Returns one page of a merchant's orders, newest first.
+--
+-- A filter reads a page from each matching lane (orders.lane), and merges those pages. A merchant has only a few lanes.
+-- Processing orders share the lanes of the paid ones, so they are found through their unresolved charges instead.
+-- WITH TIES leaves the order IDs to the merge. With them, the planner could choose to sort a whole lane.
 CREATE OR REPLACE FUNCTION payments.list_orders(
     p_merchant  text,
     p_from      timestamptz DEFAULT NULL,
@@ -14,24 +18,55 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_bitmapscan = off
+SET jit = off
 AS $function$
 DECLARE
-    v_order payments.orders;
+    v_from   timestamptz := coalesce(p_from, '-infinity');
+    v_before timestamptz := coalesce(p_before, 'infinity');
+    v_lane   text := '';
+    v_found  payments.orders[] := ARRAY[]::payments.orders[];
+    v_order  payments.orders;
 BEGIN
     IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 1000 THEN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK101';
     END IF;
-    FOR v_order IN
-        SELECT o.* FROM payments.orders AS o
-         WHERE o.merchant = p_merchant AND o.merchant COLLATE "POSIX" = p_merchant
-           AND o.created_at >= coalesce(p_from, '-infinity') AND o.created_at <= coalesce(p_before, 'infinity')
-           AND (p_before IS NULL OR o.created_at < p_before OR o.order_id < p_before_id)
-           AND (p_status IS NULL OR o.status = p_status)
-           AND (p_provider IS NULL OR EXISTS (
-               SELECT 1 FROM payments.movements AS m
-                WHERE m.merchant = p_merchant AND m.order_id = o.order_id AND m.kind = 'charge' AND m.provider = p_provider))
-         ORDER BY o.created_at DESC, o.order_id DESC
-         LIMIT p_limit
+    IF p_status IS NULL AND p_provider IS NULL THEN
+        v_found := ARRAY(
+            SELECT ROW(o.*)::payments.orders FROM payments.orders AS o
+             WHERE o.merchant = p_merchant AND o.merchant COLLATE "POSIX" = p_merchant
+               AND o.created_at BETWEEN v_from AND v_before AND (o.created_at < v_before OR o.order_id < p_before_id)
+             ORDER BY o.created_at DESC FETCH FIRST p_limit ROWS WITH TIES);
+    ELSIF p_status = 'processing' THEN
+        v_found := ARRAY(
+            SELECT ROW(o.*)::payments.orders FROM payments.orders AS o
+             WHERE o.merchant = p_merchant AND o.order_id = ANY (ARRAY(
+                   SELECT m.order_id FROM payments.movements AS m
+                    WHERE m.merchant = p_merchant AND m.due_at BETWEEN '-infinity' AND 'infinity'))
+               AND (o.status = p_status AND o.lane LIKE 'paid %'
+                    AND (p_provider IS NULL OR p_provider = ANY (string_to_array(o.lane, ' ')))
+                    AND o.created_at BETWEEN v_from AND v_before
+                    AND (o.created_at < v_before OR o.order_id < p_before_id)) IS TRUE
+             ORDER BY o.created_at DESC FETCH FIRST p_limit ROWS WITH TIES);
+    END IF;
+    WHILE p_status IS NOT NULL OR p_provider IS NOT NULL LOOP
+        SELECT o.lane INTO v_lane
+          FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.lane > v_lane ORDER BY o.lane LIMIT 1;
+        EXIT WHEN NOT FOUND;
+        CONTINUE WHEN v_lane NOT LIKE '?%'
+            AND NOT string_to_array(v_lane, ' ') @> array_remove(ARRAY[p_status, p_provider], NULL);
+        v_found := v_found || ARRAY(
+            SELECT ROW(o.*)::payments.orders FROM payments.orders AS o
+             WHERE o.merchant = p_merchant AND o.lane = v_lane
+               AND o.created_at BETWEEN v_from AND v_before AND (o.created_at < v_before OR o.order_id < p_before_id)
+               AND (p_status IS NULL OR o.status = p_status)
+               AND (p_provider IS NULL OR o.lane NOT LIKE '?%' OR EXISTS (
+                   SELECT 1 FROM payments.movements AS m
+                    WHERE m.merchant = p_merchant AND m.order_id = o.order_id
+                      AND (m.kind = 'charge' AND m.provider = p_provider) IS TRUE OFFSET 0))
+             ORDER BY o.created_at DESC FETCH FIRST p_limit ROWS WITH TIES);
+    END LOOP;
+    FOR v_order IN SELECT * FROM unnest(v_found) AS f ORDER BY f.created_at DESC, f.order_id DESC LIMIT p_limit
     LOOP
         RETURN NEXT payments.build_order_state(p_order => v_order);
     END LOOP;

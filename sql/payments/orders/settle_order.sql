@@ -33,14 +33,16 @@ BEGIN
 
     IF v_unresolved IS NULL AND (v_order.cancelled_at IS NOT NULL OR v_order.expires_at <= v_now) THEN
         UPDATE payments.orders AS o
-           SET status = 'closed', open_charge_id = NULL, fast_path = false, due_at = NULL, updated_at = v_now
+           SET status = 'closed', open_charge_id = NULL, fast_path = false, due_at = NULL, updated_at = v_now,
+               lane = regexp_replace(o.lane, '^[a-z_]+', 'closed')
          WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
         INSERT INTO payments.journal (merchant, order_id, event, at) VALUES (p_merchant, p_order_id, 'order_closed', v_now);
         PERFORM payments.emit_event(p_merchant => p_merchant, p_order_id => p_order_id, p_kind => 'order_closed');
         RETURN true;
     ELSIF (v_order.status = 'processing' OR v_kept_until IS NOT NULL) AND (v_order.open_charge_id = ANY (v_unresolved)) IS NOT TRUE THEN
         UPDATE payments.orders AS o
-           SET status = 'pending', open_charge_id = NULL, fast_path = false, due_at = least(o.expires_at, v_kept_until), updated_at = v_now
+           SET status = 'pending', open_charge_id = NULL, fast_path = false, due_at = least(o.expires_at, v_kept_until),
+               updated_at = v_now, lane = regexp_replace(o.lane, '^[a-z_]+', 'pending')
          WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
     END IF;
     RETURN false;

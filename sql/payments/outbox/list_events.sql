@@ -17,6 +17,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 SET enable_bitmapscan = off
+SET enable_bitmapscan = off
 SET lock_timeout = '2s'
 AS $function$
 DECLARE
@@ -42,8 +43,10 @@ BEGIN
         v_after := least(p_after, v_clock) - c_max_skew;
     END IF;
 
-    SELECT greatest(v_clock, max(e.feed_position)) INTO v_position FROM payments.outbox AS e
-     WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant;
+    v_position := greatest(v_clock, (
+        SELECT e.feed_position FROM payments.outbox AS e
+         WHERE e.merchant = p_merchant AND e.merchant COLLATE "POSIX" = p_merchant AND e.feed_position IS NOT NULL
+         ORDER BY e.feed_position DESC LIMIT 1));
     -- Each pass gives the new events their feed positions, and then fills the page. An event about a failed refund is
     -- held back if the refund may have succeeded after all, in a retry that the database lost (is_event_in_doubt). The
     -- next pass adds later events to the page in its place.

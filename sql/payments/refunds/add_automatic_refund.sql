@@ -19,6 +19,7 @@ BEGIN
         v_id, 'refund', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_id,
         true, p_charge.amount, p_charge.currency, 'automatic', 'unsent', 'processing', p_now, p_now, p_now)
     RETURNING m.* INTO v_refund;
+    PERFORM payments.mark_eventful(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
     RETURN v_refund;
 END;
 $function$;

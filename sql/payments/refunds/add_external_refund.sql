@@ -43,10 +43,12 @@ BEGIN
         RETURNING m.* INTO v_row;
         EXIT WHEN FOUND;
     END LOOP;
+    PERFORM payments.mark_eventful(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
 
     FOR v_failed IN
         SELECT * FROM payments.movements AS f
-         WHERE f.merchant = p_charge.merchant AND f.order_id = p_charge.order_id AND f.of_id = p_charge.movement_id AND f.kind = 'refund'
+         WHERE f.merchant = p_charge.merchant AND f.order_id = p_charge.order_id AND f.of_id = p_charge.movement_id
+           AND (f.kind = 'refund') IS TRUE
            AND f.status = 'failed' AND NOT f.superseded AND f.amount = p_amount
     LOOP
         PERFORM payments.link_lost_retries(p_failed => v_failed, p_prefix => p_prefix);

@@ -15,7 +15,8 @@ BEGIN
     END IF;
     SELECT count(*) INTO v_earlier
       FROM payments.movements AS m
-     WHERE m.merchant = p_request.merchant AND m.order_id = p_order_id AND m.kind = 'refund' AND m.key_hash = md5(p_request.idempotency_key);
+     WHERE m.merchant = p_request.merchant AND m.order_id = p_order_id AND (m.kind = 'refund') IS TRUE
+       AND m.key_hash = md5(p_request.idempotency_key);
     RETURN 'rf_' || payments.derive_digits(
         p_parts => ARRAY[p_request.merchant, p_order_id, p_request.idempotency_key, p_request.amount::text, v_earlier::text]);
 END;

@@ -11,7 +11,8 @@ DECLARE
 BEGIN
     SELECT * INTO v_refund
       FROM payments.movements AS m
-     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'refund' AND m.of_id = p_charge.movement_id
+     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND (m.kind = 'refund') IS TRUE
+       AND m.of_id = p_charge.movement_id
        AND m.origin <> 'manual'
        AND (m.number IN (p_evidence.refund_number, p_evidence.refund_trade_no)
             -- Some providers use the payment's ID as the ID of each of its refunds. Such an ID cannot tell the refunds

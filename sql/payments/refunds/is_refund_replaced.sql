@@ -19,7 +19,9 @@ DECLARE
     v_first payments.movements;
 BEGIN
     SELECT * INTO v_first
-      FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.movement_id = p_refund_id AND m.kind = 'refund';
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id
+       AND m.movement_id = p_refund_id AND (m.kind = 'refund') IS TRUE;
     RETURN (SELECT CASE WHEN v_first.origin = 'manual' THEN bool_or(m.amount = v_first.amount AND m.origin <> 'manual')
                         ELSE sum(m.amount) FILTER (WHERE m.origin = 'manual' AND m.retry_of IS NULL AND m.created_at >= v_first.created_at)
                              = v_first.amount END IS TRUE

@@ -23,7 +23,8 @@ BEGIN
            bool_or(m.status IN ('processing', 'in_doubt') AND m.request_state <> 'unsent')
       INTO v_amount, v_unclear
       FROM payments.movements AS m
-     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'refund' AND m.of_id = p_charge.movement_id
+     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND (m.kind = 'refund') IS TRUE
+       AND m.of_id = p_charge.movement_id
        AND m.origin <> 'manual';
     IF v_amount <= 0 THEN
         RETURN true;

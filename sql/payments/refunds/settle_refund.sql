@@ -15,6 +15,7 @@ DECLARE
     v_id       text := coalesce(p_refund.retry_of, p_refund.movement_id);
     v_order    payments.orders;
     v_total    bigint;
+    v_status   text;
     v_current  payments.movements;
     v_charge   payments.movements;
     v_repeated boolean;
@@ -40,10 +41,13 @@ BEGIN
               AND sum(m.amount) FILTER (WHERE m.status = 'succeeded') > v_order.amount
       INTO v_total, v_repeated
       FROM payments.movements AS m
-     WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.kind = 'refund' AND m.of_id = p_refund.of_id;
+     WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND (m.kind = 'refund') IS TRUE
+       AND m.of_id = p_refund.of_id;
+    v_status := CASE WHEN v_total = 0 THEN 'paid' WHEN v_total < v_order.amount THEN 'partially_refunded'
+                     ELSE 'refunded' END;
     UPDATE payments.orders AS o
-       SET refunded = v_total, updated_at = v_now,
-           status = CASE WHEN v_total = 0 THEN 'paid' WHEN v_total < o.amount THEN 'partially_refunded' ELSE 'refunded' END
+       SET refunded = v_total, updated_at = v_now, status = v_status,
+           lane = regexp_replace(o.lane, '^[a-z_]+', v_status)
      WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id AND o.paid_charge_id = p_refund.of_id AND o.refunded <> v_total;
 
     -- The refund is represented by its latest attempt that has not failed, or by its latest attempt if all have failed.

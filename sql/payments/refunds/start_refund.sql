@@ -83,7 +83,7 @@ BEGIN
     -- or been released since.
     SELECT * INTO v_row
       FROM payments.movements AS m
-     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.kind = 'refund' AND NOT m.superseded
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.kind = 'refund') IS TRUE AND NOT m.superseded
        AND (coalesce(m.retry_of, m.movement_id) = p_refund_id OR m.origin = 'legacy' AND m.number = p_refund_id
             OR p_refund_id IS NULL AND m.fence <> 0 AND m.idempotency_key = p_key AND m.amount = p_amount)
      ORDER BY m.created_at DESC

@@ -26,7 +26,8 @@ BEGIN
     FOR v_refund IN
         SELECT * FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
-           AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual' AND m.amount >= abs(p_line.amount)
+           AND (m.kind = 'refund') IS TRUE AND m.status = 'succeeded' AND m.origin <> 'manual'
+           AND m.amount >= abs(p_line.amount)
          ORDER BY m.amount, m.created_at
     LOOP
         v_same_amount := v_refund.amount = -p_line.amount AND (v_refund.idempotency_key = '' OR p_line.refund_no = '');

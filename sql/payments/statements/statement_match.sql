@@ -51,7 +51,8 @@ BEGIN
     ELSIF p_line.kind IN ('dispute', 'dispute_won') THEN
         SELECT * INTO v_attempt
           FROM payments.movements AS m
-         WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND m.kind = 'dispute' AND m.of_id = v_charge.movement_id
+         WHERE m.merchant = v_charge.merchant AND m.order_id = v_charge.order_id AND (m.kind = 'dispute') IS TRUE
+           AND m.of_id = v_charge.movement_id
          ORDER BY m.amount = abs(p_line.amount) DESC, m.created_at
          LIMIT 1;
         -- A dispute that the merchant won is stored with the status failed. A partly won one has "reinstated".

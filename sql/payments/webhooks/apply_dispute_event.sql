@@ -31,7 +31,8 @@ BEGIN
                'reason', p_evidence.code, 'respond_by', p_evidence.respond_by, 'refunded', sum(m.amount)))
       INTO v_detail
       FROM payments.movements AS m
-     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
+     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
+       AND (m.kind = 'refund') IS TRUE
        AND m.status = 'succeeded';
 
     IF p_event = ANY (c_warnings) THEN
@@ -46,7 +47,8 @@ BEGIN
     ELSIF starts_with(p_event, 'dispute_') THEN
         SELECT * INTO v_old
           FROM payments.movements AS m
-         WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'dispute'
+         WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
+           AND (m.kind = 'dispute') IS TRUE
            AND m.trade_no = p_evidence.dispute_id;
         IF NOT FOUND THEN
             INSERT INTO payments.movements AS m (
@@ -56,6 +58,7 @@ BEGIN
                 v_id, 'dispute', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_id,
                 false, v_amount, p_charge.currency, 'processing', p_evidence.dispute_id, 'external', v_now, v_now)
             RETURNING m.* INTO v_old;
+            PERFORM payments.mark_eventful(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
         ELSIF p_evidence.reported_at < v_old.queried_at THEN
             RETURN;
         END IF;

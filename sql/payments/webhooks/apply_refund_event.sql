@@ -50,7 +50,7 @@ BEGIN
         -- event as that reversal, unless a known refund of the charge explains the event.
         PERFORM 1 FROM payments.movements AS m
           WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
-            AND m.kind = 'refund' AND m.status <> 'failed' AND m.origin <> 'manual';
+            AND (m.kind = 'refund') IS TRUE AND m.status <> 'failed' AND m.origin <> 'manual';
         v_returned := v_returned OR NOT FOUND;
     END IF;
     IF v_returned THEN
@@ -78,7 +78,7 @@ BEGIN
                    SELECT min(r.movement_id)
                      FROM payments.movements AS r
                     WHERE r.merchant = p_charge.merchant AND r.order_id = p_charge.order_id AND r.of_id = p_charge.movement_id
-                      AND r.kind = 'refund' AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
+                      AND (r.kind = 'refund') IS TRUE AND r.status = 'succeeded' AND r.amount = p_evidence.refund_amount
                       AND (r.origin = 'external' AND r.trade_no IS NULL
                            OR r.origin = 'legacy' AND starts_with(coalesce(r.trade_no, r.number), 'webhook:')
                            -- A row for a full refund matches with any origin, because adopt_refund changes the
@@ -93,7 +93,7 @@ BEGIN
             --   - the row's amount exceeds the refund's, and the row was stored after the time that the event reports.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
-                AND m.kind = 'refund' AND m.status = 'succeeded' AND m.origin <> 'manual'
+                AND (m.kind = 'refund') IS TRUE AND m.status = 'succeeded' AND m.origin <> 'manual'
              HAVING sum(m.amount) >= p_charge.amount AND bool_or(m.trade_no IS NULL AND (m.origin = 'external' OR m.amount = p_charge.amount))
                  OR bool_or(m.origin = 'external' AND m.trade_no IS NULL AND m.amount > p_evidence.refund_amount AND m.created_at > p_evidence.reported_at);
             IF FOUND THEN

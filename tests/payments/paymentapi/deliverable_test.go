@@ -176,3 +176,28 @@ func TestReversedPaymentIsNeitherDeliveredNorRefunded(t *testing.T) {
 	p.expectBlockedRefusal("resolved_case", "investigate")
 	p.expectLedger("charge 1000")
 }
+
+// Every test of this package also ends by comparing the short cut with the full rule: see pgtest's invariants.sql.
+func TestPlainlyPaidOrderIsExaminedAfterAnyCaseThatAffectsIt(t *testing.T) {
+	t.Parallel()
+	const uneventful = "SELECT count(*) FROM payments.orders WHERE uneventful"
+	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
+		p.complete()
+		require.Equal(t, 1, p.sum(uneventful))
+		merchant, chargeID := p.findOnlyCharge()
+		p.exec("SELECT payments.open_case($1, 'payment_reversed', 'order1', $2, 'line', '{}')", merchant, chargeID)
+		require.Zero(t, p.sum(uneventful))
+		p.expectWithheld("payment_reversed")
+	})
+}
+
+// A statement's case may name an order of a listed merchant before that order exists.
+func TestCaseThatIsOlderThanItsOrderStopsDelivery(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, wechatQR)
+	p.exec(`SELECT payments.open_case('merchant', 'unknown_refund', 'order1', NULL, 'line',
+		'{"provider": "wechat", "currency": "CNY", "number": "order1", "amount": -1000}')`)
+	p.complete()
+	p.exec("UPDATE payments.orders SET listed = true")
+	p.expectWithheld("returned")
+}

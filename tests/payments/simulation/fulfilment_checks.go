@@ -23,6 +23,8 @@ type observation struct {
 	// recovery windows.
 	Entries int `json:"entries"`
 	Windows int `json:"windows"`
+	// IsConsistent reports whether the columns uneventful and lane agree with the rows that they stand for.
+	IsConsistent bool `json:"is_consistent"`
 	// losses is how many times the database had lost commits.
 	losses int
 }
@@ -35,6 +37,14 @@ SELECT jsonb_build_object('order_id', o.order_id, 'deliverable', (payments.build
        'tries', (SELECT r.tries FROM payments.refusals AS r WHERE r.order_id = o.order_id),
        'entries', (SELECT count(*) FROM payments.journal AS j
                     WHERE j.order_id = o.order_id AND j.event NOT IN ('case_refusal_blocked', 'case_refund_failed')),
+       'is_consistent', (payments.build_order_state(o)).deliverable = ((payments.decide_delivery(o)).reason IS NULL)
+           AND (o.lane LIKE '?%' OR (
+               SELECT string_to_array(o.lane, ' ') <@ l.words AND string_to_array(o.lane, ' ') @> l.words
+                      AND (o.status <> 'processing' OR l.is_due IS TRUE)
+                 FROM (SELECT array_agg(m.provider) || replace(o.status, 'processing', 'paid'),
+                              bool_or(m.due_at IS NOT NULL)
+                         FROM payments.movements AS m
+                        WHERE m.order_id = o.order_id AND m.kind = 'charge') AS l (words, is_due))),
        'windows', (SELECT count(*) FROM payments.list_recoveries()))
   FROM payments.orders AS o ORDER BY o.order_id`
 
@@ -46,6 +56,9 @@ func (w *world) observeDeliveries() {
 	in := w.installations[0]
 	for _, now := range queryAll[observation](in.db, observationsSQL) {
 		o := w.findOrder(in.shops[0], now.OrderID)
+		if !now.IsConsistent {
+			w.violatef("fulfilment/stale_column", "uneventful or lane of %s is out of date", o)
+		}
 		before := o.observed
 		now.losses = len(w.lost)
 		o.observed = now

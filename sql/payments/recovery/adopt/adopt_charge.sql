@@ -36,7 +36,8 @@ BEGIN
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = v_merchant AND o.order_id = v_order.order_id AND o.fast_path;
+    UPDATE payments.orders AS o SET fast_path = false, lane = '?'
+     WHERE o.merchant = v_merchant AND o.order_id = v_order.order_id;
     -- The charge's idempotency key was lost too, so store the placeholder '(adopted)'. Some digits of the charge ID
     -- are derived from the real key, so charge_known_order can still recognize a retry with that key.
     INSERT INTO payments.movements AS m (

@@ -25,7 +25,8 @@ DECLARE
     v_row           payments.movements;
 BEGIN
     PERFORM 1 FROM payments.movements AS m
-      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'refund' AND m.origin = 'external' AND m.amount = p_request.amount;
+      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND (m.kind = 'refund') IS TRUE
+        AND m.origin = 'external' AND m.amount = p_request.amount;
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
@@ -36,7 +37,8 @@ BEGIN
         v_references := payments.list_refund_references(p_charge => p_charge, p_refund_id => v_id, p_attempt => v_attempt, p_prefix => p_prefix);
         SELECT * INTO v_row
           FROM payments.movements AS m
-         WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id AND m.kind = 'refund'
+         WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
+           AND (m.kind = 'refund') IS TRUE
            AND m.origin = 'external' AND m.amount = p_request.amount AND m.status <> 'failed'
            -- If the request's refund ID equals this external refund's movement_id, treat the request as a retry only
            -- if the database may have lost refunds of this payment. Otherwise the request gets refund_exists.

@@ -19,7 +19,8 @@ DECLARE
 BEGIN
     FOR v_retry IN
         SELECT * FROM payments.movements AS m
-         WHERE m.merchant = p_failed.merchant AND m.order_id = p_failed.order_id AND m.of_id = p_failed.of_id AND m.kind = 'refund'
+         WHERE m.merchant = p_failed.merchant AND m.order_id = p_failed.order_id AND m.of_id = p_failed.of_id
+           AND (m.kind = 'refund') IS TRUE
            AND m.origin = 'external' AND m.retry_of IS NULL AND m.amount = p_failed.amount
     LOOP
         SELECT min(a.later)::int INTO v_later

@@ -22,7 +22,7 @@ BEGIN
     END IF;
     FOR v_refund IN
         SELECT * FROM payments.movements AS m
-         WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.kind = 'refund' AND NOT m.superseded
+         WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.kind = 'refund') IS TRUE AND NOT m.superseded
            AND m.status <> 'succeeded' AND m.origin NOT IN ('automatic', 'manual')
     LOOP
         v_refunds := v_refunds || jsonb_build_object('row', v_refund, 'retries', payments.list_retry_references(

@@ -14,7 +14,8 @@ BEGIN
     SELECT p_merchant, p_order_id, p_refund_id, coalesce(max(m.attempt), 1)
       INTO v_refund.merchant, v_refund.order_id, v_refund.movement_id, v_refund.attempt
       FROM payments.movements AS m
-     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.kind = 'refund' AND coalesce(m.retry_of, m.movement_id) = p_refund_id;
+     WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.kind = 'refund') IS TRUE
+       AND coalesce(m.retry_of, m.movement_id) = p_refund_id;
     RETURN payments.list_retry_references(p_refund => v_refund, p_prefix => p_prefix);
 END;
 $function$;
