@@ -125,13 +125,14 @@ func TestHeldOrderBesideAnEarlierServer(t *testing.T) {
 	await("/v1/orders/soldout", `"status":"refunded"`)
 }
 
-// With many refusals, the migration must leave their index to a concurrent build, which gives the same index.
-func TestManyRefusalsAreIndexedAfterTheUpgrade(t *testing.T) {
+// In a large table, a migration must leave its index to a concurrent build, which gives the same index.
+func TestLargeTablesAreIndexedAfterTheUpgrade(t *testing.T) {
 	t.Parallel()
+	const indexes = "('payments.outbox_undelivered', 'payments.refusals_owed')"
 	const describe = `SELECT pg_get_indexdef(x.indexrelid) || x.indisvalid FROM pg_index AS x
-		WHERE x.indexrelid = to_regclass('payments.refusals_owed')`
+		WHERE x.indexrelid::regclass::text IN ` + indexes + ` ORDER BY 1`
 	want := queryStrings(t, pgtest.New(t).Conn(t), describe)
-	require.Len(t, want, 1)
+	require.Len(t, want, 2)
 
 	conn := pgtest.Empty(t).Conn(t)
 	require.NoError(t, findLastReleaseWithoutHolds().Restore(t.Context(), conn))
@@ -139,16 +140,18 @@ func TestManyRefusalsAreIndexedAfterTheUpgrade(t *testing.T) {
 		SET session_replication_role = replica;
 		INSERT INTO payments.refusals (merchant, order_id, provider)
 		SELECT 'shop', 'many-' || n, 'stripe' FROM generate_series(1, 1001) AS n;
+		INSERT INTO payments.outbox (merchant, order_id, kind, created_at, due_at)
+		SELECT 'shop', 'many-' || n, 'order_closed', now(), now() FROM generate_series(1, 1001) AS n;
 		RESET session_replication_role;
 		CREATE TABLE public.builds (query text);
 		CREATE FUNCTION public.note_build() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
 			INSERT INTO public.builds SELECT current_query() FROM pg_event_trigger_ddl_commands()
-			 WHERE object_identity = 'payments.refusals_owed';
+			 WHERE object_identity IN `+indexes+`;
 		END $$;
 		CREATE EVENT TRIGGER note_build ON ddl_command_end WHEN TAG IN ('CREATE INDEX')
 			EXECUTE FUNCTION public.note_build()`)
 	require.NoError(t, migrations.Apply(t.Context(), conn))
 	require.Equal(t, want, queryStrings(t, conn, describe))
-	require.Equal(t, []string{"CREATE INDEX CONCURRENTLY"},
+	require.Equal(t, []string{"CREATE INDEX CONCURRENTLY", "CREATE INDEX CONCURRENTLY"},
 		queryStrings(t, conn, "SELECT left(query, 25) FROM public.builds"))
 }
