@@ -35,12 +35,13 @@ func countUndelivered(t *testing.T, conn *pgx.Conn) (count int, oldest *time.Tim
 // requireFewPages calls the statement once to fill the session's caches, and then counts its pages.
 func requireFewPages(t *testing.T, conn *pgx.Conn, statement string, most int) {
 	t.Helper()
+	if pgtest.OnCitus() { // the workers read the pages, and EXPLAIN cannot follow a call there
+		return
+	}
 	pgtest.Pages(t, conn, statement)
 	pages := pgtest.Pages(t, conn, statement)
 	t.Logf("%d pages: %s", pages, statement)
-	if !pgtest.OnCitus() { // where the workers read the pages
-		require.LessOrEqual(t, pages, most, statement)
-	}
+	require.LessOrEqual(t, pages, most, statement)
 }
 
 func TestPolledEventsAreNotReadAgainButReachALaterEndpoint(t *testing.T) {
@@ -53,10 +54,11 @@ func TestPolledEventsAreNotReadAgainButReachALaterEndpoint(t *testing.T) {
 	requireFewPages(t, conn, "SELECT payments.operator_events(NULL, NULL, 100)", 30)
 	requireFewPages(t, conn, "SELECT payments.list_events('shop', 30000, 100)", 30)
 
-	var first string
-	const claim = "SELECT payments.claim_events('shop', true, 1) -> 0 ->> 'order_id'"
-	require.NoError(t, conn.QueryRow(t.Context(), claim).Scan(&first))
-	require.Equal(t, "order-1", first)
+	var claimed []map[string]any
+	const claim = "SELECT payments.claim_events('shop', true, 1)"
+	require.NoError(t, conn.QueryRow(t.Context(), claim).Scan(&claimed))
+	require.Len(t, claimed, 1)
+	require.Equal(t, "order-1", claimed[0]["order_id"])
 	count, _ = countUndelivered(t, conn)
 	require.Equal(t, 1, count, "an event counts again once its delivery has begun")
 	requireFewPages(t, conn, claim, 100)
