@@ -25,7 +25,7 @@ DECLARE
     v_from   timestamptz := coalesce(p_from, '-infinity');
     v_before timestamptz := coalesce(p_before, 'infinity');
     v_lane   text := '';
-    v_found  payments.orders[] := ARRAY[]::payments.orders[];
+    v_found  jsonb[] := ARRAY[]::jsonb[];
     v_order  payments.orders;
 BEGIN
     IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 1000 THEN
@@ -33,13 +33,13 @@ BEGIN
     END IF;
     IF p_status IS NULL AND p_provider IS NULL THEN
         v_found := ARRAY(
-            SELECT ROW(o.*)::payments.orders FROM payments.orders AS o
+            SELECT to_jsonb(o.*) FROM payments.orders AS o
              WHERE o.merchant = p_merchant AND o.merchant COLLATE "POSIX" = p_merchant
                AND o.created_at BETWEEN v_from AND v_before AND (o.created_at < v_before OR o.order_id < p_before_id)
              ORDER BY o.created_at DESC FETCH FIRST p_limit ROWS WITH TIES);
     ELSIF p_status = 'processing' THEN
         v_found := ARRAY(
-            SELECT ROW(o.*)::payments.orders FROM payments.orders AS o
+            SELECT to_jsonb(o.*) FROM payments.orders AS o
              WHERE o.merchant = p_merchant AND o.order_id = ANY (ARRAY(
                    SELECT m.order_id FROM payments.movements AS m
                     WHERE m.merchant = p_merchant AND m.due_at BETWEEN '-infinity' AND 'infinity'))
@@ -56,7 +56,7 @@ BEGIN
         CONTINUE WHEN v_lane NOT LIKE '?%'
             AND NOT string_to_array(v_lane, ' ') @> array_remove(ARRAY[p_status, p_provider], NULL);
         v_found := v_found || ARRAY(
-            SELECT ROW(o.*)::payments.orders FROM payments.orders AS o
+            SELECT to_jsonb(o.*) FROM payments.orders AS o
              WHERE o.merchant = p_merchant AND o.lane = v_lane
                AND o.created_at BETWEEN v_from AND v_before AND (o.created_at < v_before OR o.order_id < p_before_id)
                AND (p_status IS NULL OR o.status = p_status)
@@ -66,7 +66,9 @@ BEGIN
                       AND (m.kind = 'charge' AND m.provider = p_provider) IS TRUE OFFSET 0))
              ORDER BY o.created_at DESC FETCH FIRST p_limit ROWS WITH TIES);
     END LOOP;
-    FOR v_order IN SELECT * FROM unnest(v_found) AS f ORDER BY f.created_at DESC, f.order_id DESC LIMIT p_limit
+    FOR v_order IN
+        SELECT * FROM jsonb_populate_recordset(NULL::payments.orders, to_jsonb(v_found)) AS f
+         ORDER BY f.created_at DESC, f.order_id DESC LIMIT p_limit
     LOOP
         RETURN NEXT payments.build_order_state(p_order => v_order);
     END LOOP;
