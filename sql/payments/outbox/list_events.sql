@@ -17,7 +17,6 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 SET enable_bitmapscan = off
-SET enable_bitmapscan = off
 SET lock_timeout = '2s'
 AS $function$
 DECLARE
