@@ -10,6 +10,11 @@ BEGIN
         -- The condition is always true. It keeps the queries that name no lane from using the index.
         EXECUTE 'CREATE INDEX orders_lanes ON payments.orders (merchant, lane, created_at) WHERE lane IS NOT NULL';
     END IF;
+    PERFORM 1 FROM payments.movements OFFSET 1000 LIMIT 1;
+    IF NOT FOUND THEN
+        EXECUTE $$CREATE INDEX movements_listed ON payments.movements (merchant COLLATE "POSIX", kind COLLATE "POSIX",
+            (CASE WHEN kind = 'charge' THEN '-infinity' ELSE created_at END), movement_id COLLATE "POSIX")$$;
+    END IF;
     PERFORM 1 FROM payments.cases OFFSET 1000 LIMIT 1;
     IF NOT FOUND THEN
         EXECUTE 'CREATE INDEX cases_kind ON payments.cases (kind COLLATE "POSIX", resolved_at)';

@@ -123,6 +123,8 @@ SELECT s.statement
            ('outbox_undelivered', 'outbox (created_at)
              WHERE coalesce(delivered_at, withdrawn_at) IS NULL AND (feed_position IS NULL OR attempts > 0)'),
            ('orders_lanes', 'orders (merchant, lane, created_at) WHERE lane IS NOT NULL'),
+           ('movements_listed', $$movements (merchant COLLATE "POSIX", kind COLLATE "POSIX",
+             (CASE WHEN kind = 'charge' THEN '-infinity' ELSE created_at END), movement_id COLLATE "POSIX")$$),
            ('cases_kind', 'cases (kind COLLATE "POSIX", resolved_at)')
        ) AS w (name, definition),
        LATERAL (SELECT pg_catalog.bool_and(x.indisvalid) AS valid FROM pg_catalog.pg_index AS x

@@ -8,6 +8,9 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_sort = off
+SET jit = off
+SET plan_cache_mode = force_custom_plan
 AS $function$
 DECLARE
     v_numbered text[];
@@ -15,11 +18,14 @@ DECLARE
 BEGIN
     -- Charges and other movements have separate partial indexes on number, so each needs its own query. The third
     -- query finds a charge that was stored under schema version 3. Such a charge has no number, and used its order ID
-    -- as its reference.
+    -- as its reference. The second query asks for an order that only movements_back has. Otherwise, the planner could
+    -- scan all of movements_apart.
     v_numbered := ARRAY(
         SELECT m.movement_id FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.number = p_number AND m.kind = 'charge'
         UNION ALL
-        SELECT m.movement_id FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.number = p_number AND m.kind <> 'charge'
+        (SELECT m.movement_id FROM payments.movements AS m
+          WHERE m.merchant = p_merchant AND m.number BETWEEN p_number AND p_number AND m.kind <> 'charge'
+          ORDER BY m.number)
         UNION ALL
         SELECT m.movement_id FROM payments.movements AS m
          WHERE m.merchant = p_merchant AND m.order_id = p_number AND m.number IS NULL AND m.origin = 'legacy' AND m.of_id IS NULL);
@@ -33,8 +39,10 @@ BEGIN
           JOIN payments.movements AS shown
             ON shown.merchant = m.merchant AND shown.order_id = m.order_id AND NOT shown.superseded
            AND coalesce(shown.retry_of, shown.movement_id) = coalesce(m.retry_of, m.movement_id)
-         WHERE m.merchant = p_merchant AND m.movement_id = ANY (v_numbered || v_traded) AND (m.kind = p_kind) IS TRUE
-           AND (p_number IS NULL OR m.movement_id = ANY (v_numbered)) AND (p_trade_no IS NULL OR m.movement_id = ANY (v_traded)));
+         WHERE m.merchant = p_merchant AND v_numbered || v_traded <> '{}'
+           AND m.movement_id = ANY (v_numbered || v_traded)
+           AND (m.kind = p_kind AND (p_number IS NULL OR m.movement_id = ANY (v_numbered))
+                AND (p_trade_no IS NULL OR m.movement_id = ANY (v_traded))) IS TRUE);
 END;
 $function$;
 

@@ -90,6 +90,9 @@ func (s *shop) listAPICalls() (calls []call) {
 	for _, query := range []string{"status=closed&provider=stripe", "status=paid&provider=wechat"} {
 		calls = append(calls, s.get("shop", "GET /v1/orders?"+query, "/v1/orders?"+query))
 	}
+	for _, path := range []string{"/v1/charges", "/v1/refunds", "/v1/disputes"} {
+		calls = append(calls, s.get("dormant", "GET "+path+" of dormant", path))
+	}
 	return append(calls, s.get("plain", "GET /v1/orders?status=paid of plain", "/v1/orders?status=paid"),
 		s.get("plain", "GET /v1/orders?status=closed of plain", "/v1/orders?status=closed"))
 }

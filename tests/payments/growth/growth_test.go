@@ -38,8 +38,6 @@ var caps = []struct {
 	// A scan reads up to 2,000 orders or cases, or 5,000 charges, and a total looks at 1,000 disputes.
 	{regexp.MustCompile(`^/console/(orders|payments|cases\?resolved at)`), 30_000},
 	{regexp.MustCompile(`^/console/refunds`), 1_500},
-	// These read up to 2,000 orders to learn whether the merchant is small.
-	{regexp.MustCompile(`^GET /v1/(charges|refunds|disputes)(\?limit=1|\?cursor=next| of plain)?$`), 1_600},
 	// The list of keys stops after 10,000 keys, and a search for a key after 5,000 charges and 5,000 refunds.
 	{regexp.MustCompile(`^/console/keys`), 45_000},
 	{regexp.MustCompile(`^/console/(key\?|search)`), 8_000},
@@ -50,10 +48,9 @@ var caps = []struct {
 
 // stillGrowing matches the name of a call, followed by the state of the statistics, if that call is known to grow.
 var stillGrowing = regexp.MustCompile(strings.Join([]string{
-	// These pass over other merchants' rows, or over the cases since the day. An index would have to find them.
-	`^GET /v1/(refunds|disputes) of plain`, `^/console/cases\?resolved on a day`,
+	// This passes over the cases since the day. An index would have to find them.
+	`^/console/cases\?resolved on a day`,
 	// The planner takes the index of refunds and disputes for empty, or an order ID for one of 200.
-	`^(GET /v1/(charges|refunds|disputes)(\?(number|trade_no|order_id)| of)|reconciler).*, stale$`,
 	`^/console/(search|key|order|refund|refuse|reverse-repayment)\?.*, (stale|missing)$`,
 	// A filter on keys may read all that have not expired.
 	`^/console/keys\?(q|state|route|status)=`,

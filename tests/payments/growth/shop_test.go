@@ -202,6 +202,9 @@ func (s *shop) grow(orders int, step time.Duration) {
 	s.post("/v1/orders/"+s.create()+"/cancel", "")
 	s.exec("UPDATE payments.orders SET expires_at = now(), due_at = now() WHERE order_id = $1", s.create())
 	s.reconcile()
+	// A refusal is looked at once more after its refund. Otherwise, every copy would be due.
+	s.exec("UPDATE payments.refusals SET due_at = now(), paused_until = now()")
+	s.reconcile()
 	s.deliver()
 	for range 3 {
 		s.pay()
@@ -212,12 +215,15 @@ func (s *shop) grow(orders int, step time.Duration) {
 		s.send(merchant, http.MethodGet, "/v1/events", "")
 	}
 	s.callUntilDone(s.t.Context(), "payments.update_summaries()")
-	require.Equal(s.t, "20 closed,paid,partially_refunded,refunded 2 0", s.read(`
+	require.Equal(s.t, "20 closed,paid,partially_refunded,refunded 2 0 0", s.read(`
 		SELECT concat_ws(' ', count(*), string_agg(DISTINCT status, ','),
-		       (SELECT count(resolved_at) FROM payments.cases), (SELECT count(due_at) FROM payments.movements))
+		       (SELECT count(resolved_at) FROM payments.cases), (SELECT count(due_at) FROM payments.movements),
+		       (SELECT count(due_at) FROM payments.refusals))
 		  FROM payments.orders`))
 	s.exec(multiplySQL)
 	s.exec("SELECT pg_temp.multiply($1, $2)", orders/seedOrders-1, step)
+	s.exec(addDormant)
+	require.NoError(s.t, apikeys.Store(s.t.Context(), s.conn, "sk_test_dormant", "dormant", ""))
 
 	s.create()
 	s.charge("shop", s.create(), code)
@@ -226,6 +232,20 @@ func (s *shop) grow(orders int, step time.Duration) {
 	s.dispute(s.pay(), "dispute")
 	s.exec("UPDATE payments.movements SET due_at = now() + interval '1 day' WHERE due_at IS NOT NULL")
 }
+
+// addDormant gives the merchant "dormant" 2,000 copies of the oldest order of "plain", and nothing since.
+const addDormant = `
+WITH copies AS (
+    SELECT o, m, jsonb_build_object(
+               'merchant', 'dormant', 'order_id', 'd' || n, 'number', 'd' || n, 'trade_no', 'd' || n,
+               'movement_id', m.movement_id || n, 'paid_charge_id', m.movement_id || n) AS ids
+      FROM (SELECT * FROM payments.movements WHERE merchant = 'plain' ORDER BY created_at LIMIT 1) AS m
+      JOIN payments.orders AS o USING (merchant, order_id), generate_series(1, 2000) AS n
+), orders AS (
+    INSERT INTO payments.orders SELECT r.* FROM copies, jsonb_populate_record(o, ids) AS r
+)
+INSERT INTO payments.movements
+SELECT r.* FROM copies, jsonb_populate_record(NULL::payments.movements, to_jsonb(m) || ids) AS r`
 
 // seedOrders is how many orders grow copies.
 const seedOrders = 20

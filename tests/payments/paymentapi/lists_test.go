@@ -47,16 +47,12 @@ func TestMovementLists(t *testing.T) {
 	h.bank("stripe", "b", "dispute")
 	require.Eventually(t, func() bool { return len(h.column("disputes", "status")) == 1 }, time.Minute, 20*time.Millisecond)
 	h.exec("UPDATE payments.movements SET created_at = now() WHERE kind = 'refund'")
-	for _, orders := range []int{0, 2000} { // a large merchant's lists use other indexes
-		h.exec(`INSERT INTO payments.orders (order_id, merchant, amount, currency, status, created_at, updated_at)
-			SELECT n, 'merchant', 1, 'CNY', 'pending', now(), now() FROM generate_series(1, $1::int) AS n`, orders)
-		require.Equal(t, []any{"c", "b", "a"}, h.column("charges", "order_id"))
-		require.Equal(t, []any{"rc", "rb", "ra"}, h.column("refunds", "refund_id"))
-		require.Equal(t, []any{"rb"}, h.column("refunds", "refund_id", "order_id=b"))
-		require.Equal(t, []any{"open"}, h.column("disputes", "status"))
-		require.Equal(t, []any{"fraudulent"}, h.column("disputes", "reason", "order_id=b"))
-		require.Empty(t, h.column("disputes", "status", "order_id=a"))
-	}
+	require.Equal(t, []any{"c", "b", "a"}, h.column("charges", "order_id"))
+	require.Equal(t, []any{"rc", "rb", "ra"}, h.column("refunds", "refund_id"))
+	require.Equal(t, []any{"rb"}, h.column("refunds", "refund_id", "order_id=b"))
+	require.Equal(t, []any{"open"}, h.column("disputes", "status"))
+	require.Equal(t, []any{"fraudulent"}, h.column("disputes", "reason", "order_id=b"))
+	require.Empty(t, h.column("disputes", "status", "order_id=a"))
 	for _, list := range []string{"orders", "charges", "refunds", "disputes", "events", "stock"} {
 		for _, query := range []string{"limit=0", "limit=101", "limit=1&limit=2", "cursor=x", "order_id=%00", "order_id=a;b", "colour=red"} {
 			h.expect(http.StatusBadRequest, h.get("/v1/"+list+"?"+query))
