@@ -60,7 +60,7 @@ BEGIN
           LIMIT 1;
         IF NOT FOUND AND p_kind = 'charge' THEN
             v_since := payments.find_dispute_window(
-                p_from => p_from, p_until => least(p_until, (p_after ->> 'at')::timestamptz), p_size => p_limit);
+                p_from => p_from, p_until => least(p_until, (p_after ->> 'at')::timestamptz));
         END IF;
         IF v_since IS NOT NULL THEN
             v_last := jsonb_build_object('at', v_since, 'id', payments.charge_id_at(p_at => v_since));

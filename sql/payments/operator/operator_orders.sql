@@ -49,7 +49,7 @@ BEGIN
         RAISE EXCEPTION 'p_limit must be 1 to 1000' USING ERRCODE = 'IK014';
     END IF;
     IF p_status = 'disputed' THEN
-        v_since := payments.find_dispute_window(p_from => v_from, p_until => v_until, p_size => p_limit);
+        v_since := payments.find_dispute_window(p_from => v_from, p_until => v_until);
         SELECT format('o.order_id = ANY (%L::text[]) AND o.merchant || chr(1) || o.order_id = ANY (%L::text[])',
                       array_agg(d.order_id), array_agg(d.merchant || chr(1) || d.order_id))
           INTO v_where

@@ -74,12 +74,12 @@ func (s *shop) readAllOrders(path string) string {
 func TestPagesOfDisputesHaveEveryMatch(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
-	s.grow(2400, time.Hour)
+	s.grow(12_000, 15*time.Minute)
 	desk, err := operator.New(t.Context(), s.owner, api.Stored)
 	require.NoError(t, err)
 	want := strings.Fields(s.read(`
 		SELECT string_agg(order_id, ' ' ORDER BY of_id DESC) FROM payments.movements WHERE kind = 'dispute'`))
-	for _, limit := range []int{30, 110} {
+	for _, limit := range []int{300, 1000} {
 		var orders, charges []string
 		for query := (operator.Query{State: operator.StateDisputed, Limit: limit}); orders == nil || query.After != ""; {
 			page, err := desk.Orders(t.Context(), query)
