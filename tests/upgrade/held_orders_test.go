@@ -128,11 +128,11 @@ func TestHeldOrderBesideAnEarlierServer(t *testing.T) {
 // In a large table, a migration must leave its index to a concurrent build, which gives the same index.
 func TestLargeTablesAreIndexedAfterTheUpgrade(t *testing.T) {
 	t.Parallel()
-	const indexes = "('payments.outbox_undelivered', 'payments.refusals_owed')"
+	const indexes = "('payments.outbox_undelivered', 'payments.refusals_owed', 'payments.movements_listed')"
 	const describe = `SELECT pg_get_indexdef(x.indexrelid) || x.indisvalid FROM pg_index AS x
 		WHERE x.indexrelid::regclass::text IN ` + indexes + ` ORDER BY 1`
 	want := queryStrings(t, pgtest.New(t).Conn(t), describe)
-	require.Len(t, want, 2)
+	require.Len(t, want, 3)
 
 	conn := pgtest.Empty(t).Conn(t)
 	require.NoError(t, findLastReleaseWithoutHolds().Restore(t.Context(), conn))
@@ -142,6 +142,10 @@ func TestLargeTablesAreIndexedAfterTheUpgrade(t *testing.T) {
 		SELECT 'shop', 'many-' || n, 'stripe' FROM generate_series(1, 1001) AS n;
 		INSERT INTO payments.outbox (merchant, order_id, kind, created_at, due_at)
 		SELECT 'shop', 'many-' || n, 'order_closed', now(), now() FROM generate_series(1, 1001) AS n;
+		INSERT INTO payments.movements SELECT r.*
+		  FROM (SELECT * FROM payments.movements WHERE kind = 'charge' LIMIT 1) AS m, generate_series(1, 1001) AS n,
+		       jsonb_populate_record(NULL::payments.movements,
+		           to_jsonb(m) || jsonb_build_object('movement_id', 'many-' || n, 'number', 'many-' || n)) AS r;
 		RESET session_replication_role;
 		CREATE TABLE public.builds (query text);
 		CREATE FUNCTION public.note_build() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
@@ -152,6 +156,6 @@ func TestLargeTablesAreIndexedAfterTheUpgrade(t *testing.T) {
 			EXECUTE FUNCTION public.note_build()`)
 	require.NoError(t, migrations.Apply(t.Context(), conn))
 	require.Equal(t, want, queryStrings(t, conn, describe))
-	require.Equal(t, []string{"CREATE INDEX CONCURRENTLY", "CREATE INDEX CONCURRENTLY"},
+	require.Equal(t, slices.Repeat([]string{"CREATE INDEX CONCURRENTLY"}, len(want)),
 		queryStrings(t, conn, "SELECT left(query, 25) FROM public.builds"))
 }

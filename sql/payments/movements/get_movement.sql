@@ -11,7 +11,9 @@ DECLARE
     v_row    payments.movements;
     v_charge payments.movements;
 BEGIN
-    SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND m.kind = p_kind;
+    SELECT * INTO v_row
+      FROM payments.movements AS m
+     WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id AND (m.kind = p_kind) IS TRUE;
     IF NOT FOUND AND p_kind = 'refund' AND starts_with(p_movement_id, 'rf_') THEN
         -- When a provider reports a full refund without a reference, add_external_refund derives the refund's ID from
         -- the charge's ID: the refund of ch_123 is rf_123. adopt_refund may change the refund's ID later. The merchant
