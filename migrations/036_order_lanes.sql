@@ -18,6 +18,8 @@ BEGIN
     PERFORM 1 FROM payments.cases OFFSET 1000 LIMIT 1;
     IF NOT FOUND THEN
         EXECUTE 'CREATE INDEX cases_kind ON payments.cases (kind COLLATE "POSIX", resolved_at)';
+        -- This condition is always true as well.
+        EXECUTE 'CREATE INDEX cases_opened ON payments.cases (opened_at) WHERE isfinite(opened_at)';
     END IF;
 END;
 $do$;

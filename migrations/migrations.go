@@ -125,7 +125,8 @@ SELECT s.statement
            ('orders_lanes', 'orders (merchant, lane, created_at) WHERE lane IS NOT NULL'),
            ('movements_listed', $$movements (merchant COLLATE "POSIX", kind COLLATE "POSIX",
              (CASE WHEN kind = 'charge' THEN '-infinity' ELSE created_at END), movement_id COLLATE "POSIX")$$),
-           ('cases_kind', 'cases (kind COLLATE "POSIX", resolved_at)')
+           ('cases_kind', 'cases (kind COLLATE "POSIX", resolved_at)'),
+           ('cases_opened', 'cases (opened_at) WHERE isfinite(opened_at)')
        ) AS w (name, definition),
        LATERAL (SELECT pg_catalog.bool_and(x.indisvalid) AS valid FROM pg_catalog.pg_index AS x
                  WHERE x.indexrelid = pg_catalog.to_regclass('payments.' || w.name)) AS i,

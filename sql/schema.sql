@@ -223,6 +223,7 @@ CREATE TABLE payments.cases (
 CREATE INDEX cases_kind ON payments.cases USING btree (kind COLLATE "POSIX", resolved_at);
 -- For the collation, see orders_created.
 CREATE INDEX cases_merchant ON payments.cases USING btree (merchant COLLATE "POSIX", resolved_at);
+CREATE INDEX cases_opened ON payments.cases USING btree (opened_at) WHERE isfinite(opened_at);
 CREATE INDEX cases_order ON payments.cases USING btree (order_id);
 CREATE INDEX cases_resolved ON payments.cases USING btree (resolved_at);
 CREATE INDEX cases_trade ON payments.cases USING btree (lower(detail ->> 'trade_no'::text) COLLATE "C");

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -25,7 +26,7 @@ SELECT o.merchant, 'dispute', o.order_id, jsonb_build_object('provider', CASE WH
 VACUUM ANALYZE payments.orders;
 VACUUM ANALYZE payments.cases`
 
-// The cases of one merchant or one provider are listed completely and in order, and
+// The cases of one merchant, provider or period are listed completely and in order, and
 // each page reads only a small part of the table.
 func TestCasesOfOne(t *testing.T) {
 	t.Parallel()
@@ -36,9 +37,13 @@ func TestCasesOfOne(t *testing.T) {
 		require.NoError(t, err)
 	}
 	desk := deskOf(t, db)
+	day := func(n int) time.Time { return time.Date(2026, 1, n, 0, 0, 0, 0, time.UTC) }
 	for name, q := range map[string]operator.Query{
 		"shop": {Merchant: "shop", State: "open"}, "season": {Merchant: "season"}, "small": {Merchant: "small"}, "nobody": {Merchant: "nobody"},
 		"small at one provider": {Merchant: "small", Provider: "stripe"}, "open at one provider": {Provider: "stripe", State: "open"},
+		"one day": {From: day(3), Until: day(4)}, "resolved on no day": {State: "resolved", Until: day(1)},
+		"busy days":         {State: "resolved", From: day(3), Until: day(5)},
+		"small until a day": {Merchant: "small", Until: day(9)},
 	} {
 		want := listed(t, conn, `
 			SELECT case_id::text FROM payments.cases AS c JOIN payments.orders AS o USING (order_id, merchant)

@@ -79,14 +79,15 @@ func (d *Desk) readKey(ctx context.Context, scope, key string) (story KeyTimelin
 	if story.Key = &found[0]; story.Key.RequestPath == jobRequest {
 		story.Work = Job
 	}
-	if !d.payments {
+	if len(story.Orders) == 0 {
 		return story, nil
 	}
-	// payments.operator_take finds the key's charge or refund in the same way.
+	// payments.operator_take finds the same charge or refund.
 	movement, err := d.pool.Exec(ctx, `
 		SELECT 1 FROM payments.movements
-		 WHERE due_at IS NOT NULL AND merchant = $1 AND idempotency_key = $2 AND fence = $3`,
-		scope, key, story.Key.Fence)
+		 WHERE merchant = $1 AND order_id = ANY ($4::text[])
+		   AND due_at IS NOT NULL AND idempotency_key = $2 AND fence = $3`,
+		scope, key, story.Key.Fence, story.Orders)
 	if movement.RowsAffected() > 0 {
 		story.Work = Payment
 	}

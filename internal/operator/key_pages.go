@@ -82,6 +82,17 @@ var (
 	}
 )
 
+// useIndexes runs queries that must use an index, whatever the planner's statistics.
+func (d *Desk) useIndexes(ctx context.Context, query func(pgx.Tx) error) error {
+	return pgx.BeginFunc(ctx, d.pool, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, `SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;
+			SET LOCAL jit = off; SET LOCAL plan_cache_mode = force_custom_plan`); err != nil {
+			return err
+		}
+		return query(tx)
+	})
+}
+
 // findHorizon returns the time from which on a search examines at most maxSearched keys of each set.
 func (d *Desk) findHorizon(ctx context.Context, f Filter, maxSearched int) (horizon time.Time, err error) {
 	fillsAtOnce := f.Text+f.Route+f.Status+f.Scope+f.Prefix == "" &&
@@ -90,11 +101,7 @@ func (d *Desk) findHorizon(ctx context.Context, f Filter, maxSearched int) (hori
 		return f.From, nil
 	}
 	horizon = f.From
-	err = pgx.BeginFunc(ctx, d.pool, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, `SET LOCAL enable_seqscan = off; SET LOCAL enable_bitmapscan = off;
-			SET LOCAL jit = off; SET LOCAL plan_cache_mode = force_custom_plan`); err != nil {
-			return err
-		}
+	err = d.useIndexes(ctx, func(tx pgx.Tx) error {
 		sets := orderedSets[f.State]
 		if condition, ok := wholeSets[f.State]; ok {
 			beyond, err := tx.Exec(ctx,

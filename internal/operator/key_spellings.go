@@ -33,13 +33,17 @@ func (d *Desk) listNotedSpellings(ctx context.Context, text string) (spellings [
 		"guard.idempotency_keys WHERE note IS NOT NULL",
 		releasedKeys.rows + " ORDER BY " + releasedKeys.claimedAt + " DESC",
 	} {
-		rows, _ := d.pool.Query(ctx, `
-			SELECT DISTINCT v.value
-			  FROM (SELECT pg_catalog.jsonb_path_query(n.note, 'strict $.** ? (@.type() == "string")') #>> '{}'
-			          FROM (SELECT note FROM `+notes+` LIMIT $2::int) AS n) AS v (value)
-			 WHERE pg_catalog.lower(v.value) = pg_catalog.lower($1::text) AND v.value <> $1::text
-			 LIMIT 5`, text, MaxSearched)
-		if spellings, err = pgx.AppendRows(spellings, rows, pgx.RowTo[string]); err != nil {
+		err := d.useIndexes(ctx, func(tx pgx.Tx) (err error) {
+			rows, _ := tx.Query(ctx, `
+				SELECT DISTINCT v.value
+				  FROM (SELECT pg_catalog.jsonb_path_query(n.note, 'strict $.** ? (@.type() == "string")') #>> '{}'
+				          FROM (SELECT note FROM `+notes+` LIMIT $2::int) AS n) AS v (value)
+				 WHERE pg_catalog.lower(v.value) = pg_catalog.lower($1::text) AND v.value <> $1::text
+				 LIMIT 5`, text, MaxSearched)
+			spellings, err = pgx.AppendRows(spellings, rows, pgx.RowTo[string])
+			return err
+		})
+		if err != nil {
 			return nil, wrapError("look for other spellings", err)
 		}
 	}

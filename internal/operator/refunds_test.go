@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -34,7 +35,8 @@ VACUUM ANALYZE payments.movements`
 // it may read only a few database pages.
 func TestFailedRefundsReadLittle(t *testing.T) {
 	t.Parallel()
-	conn := pgtest.Unused(t).Conn(t)
+	db := pgtest.Unused(t)
+	conn := db.Conn(t)
 	for statement := range strings.SplitSeq(manyRefunds, ";\n") {
 		_, err := conn.Exec(t.Context(), statement)
 		require.NoError(t, err)
@@ -49,4 +51,16 @@ func TestFailedRefundsReadLittle(t *testing.T) {
 	require.NoError(t, conn.QueryRow(t.Context(), "SELECT jsonb_array_length(l -> 'rows'), l ->> 'next' IS NOT NULL FROM ("+question+" AS l) AS l").Scan(&found, &more))
 	require.Equal(t, 6, found)
 	require.False(t, more, "all of them at once")
+
+	// A call reads one year of refunds, and the next call goes on from there.
+	_, err := conn.Exec(t.Context(), `
+		UPDATE payments.movements SET created_at = created_at + (created_at - '2026-01-01') * 500 WHERE kind = 'refund'`)
+	require.NoError(t, err)
+	require.NoError(t, conn.QueryRow(t.Context(), "SELECT jsonb_array_length(l -> 'rows') FROM ("+question+" AS l) AS l").
+		Scan(&found))
+	require.Less(t, found, 6)
+	failed := operator.Query{State: "failed"}
+	require.Equal(t,
+		[]string{"order-6000", "order-5000", "order-4000", "order-3000", "order-2000", "order-1000"},
+		all(t, deskOf(t, db).Refunds, failed, func(r operator.PaymentLine) string { return r.OrderID }))
 }

@@ -37,7 +37,8 @@ BEGIN
                         FROM guard.idempotency_keys AS k WHERE k.scope = ANY (v_scopes) AND k.key = ANY (p_keys));
     RETURN QUERY
     WITH near AS (
-        SELECT m.movement_id, m.merchant, m.idempotency_key FROM payments.movements AS m WHERE m.order_id = ANY (v_orders)
+        SELECT m.movement_id, m.merchant, m.idempotency_key FROM payments.movements AS m
+         WHERE v_orders <> '{}' AND m.order_id = ANY (v_orders)
         UNION ALL
         SELECT m.movement_id, m.merchant, m.idempotency_key FROM payments.movements AS m WHERE m.due_at IS NOT NULL
         UNION ALL
@@ -55,7 +56,7 @@ BEGIN
     )
     SELECT DISTINCT n.movement_id
       FROM near AS n
-     WHERE n.idempotency_key = ANY (p_keys) AND (p_scope IS NULL OR n.merchant = p_scope);
+     WHERE n.idempotency_key = ANY (p_keys) AND (p_scope IS NULL OR n.merchant = p_scope) IS TRUE;
 END;
 $function$;
 

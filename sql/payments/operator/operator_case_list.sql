@@ -32,6 +32,9 @@ DECLARE
     v_resolved timestamptz := (p_after ->> 'resolved_at')::timestamptz;
     v_due      timestamptz := coalesce((p_after ->> 'due_at')::timestamptz, 'infinity');
     v_opened   timestamptz := (p_after ->> 'opened_at')::timestamptz;
+    -- A few cases are found by their IDs or their order. The other filters and the sort must then use no index.
+    v_few      boolean := p_case_id IS NOT NULL OR p_order_id IS NOT NULL;
+    v_ids      bigint[];
     v_rows     jsonb;
     v_next     jsonb;
 BEGIN
@@ -44,27 +47,36 @@ BEGIN
     IF p_limit IS NULL OR p_limit NOT BETWEEN 1 AND 100000 THEN
         RAISE EXCEPTION 'p_limit must be 1 to 100000' USING ERRCODE = 'IK014';
     END IF;
-    IF p_provider IS NULL THEN
+    IF p_state IS DISTINCT FROM 'open' AND p_until IS NOT NULL AND NOT v_few THEN
+        v_ids := ARRAY(SELECT s.case_id FROM payments.cases AS s
+                        WHERE isfinite(s.opened_at) -- as in the index cases_opened
+                          AND s.opened_at >= coalesce(p_from, '-infinity') AND s.opened_at < p_until LIMIT c_read);
+        v_few := cardinality(v_ids) < c_read;
+    END IF;
+    IF p_provider IS NULL AND (v_few OR v_ids IS NULL) THEN
         v_read := p_limit;
     END IF;
     WITH looked AS NOT MATERIALIZED (
         SELECT s.*, d.due_at
           FROM payments.cases AS s
          CROSS JOIN LATERAL (SELECT (s.detail ->> 'respond_by')::timestamptz) AS d (due_at)
-         WHERE (p_case_id IS NULL OR s.case_id = p_case_id)
-           AND (p_kind IS NULL OR s.kind = p_kind COLLATE "POSIX")
-           AND (p_order_id IS NULL OR s.order_id = p_order_id)
+         CROSS JOIN LATERAL (SELECT (p_kind IS NULL OR s.kind = p_kind COLLATE "POSIX")
            AND (p_merchant IS NULL OR s.merchant = p_merchant COLLATE "POSIX")
            AND (p_state IS NULL OR p_state = 'open' AND s.resolved_at IS NULL OR p_state = 'resolved' AND s.resolved_at IS NOT NULL)
            AND (p_older_than IS NULL OR s.opened_at <= v_now - p_older_than)
            AND (p_from IS NULL OR s.opened_at >= p_from)
            -- This follows from the line above, unless a clock has jumped, and ends the scan of the index.
            AND (p_from IS NULL OR p_state IS DISTINCT FROM 'resolved' OR s.resolved_at >= p_from - interval '1 day')
-           AND (p_until IS NULL OR s.opened_at < p_until)
-           AND (v_resolved IS NULL OR s.resolved_at <= v_resolved)
+           AND (p_until IS NULL OR s.opened_at < p_until OR v_ids IS NOT NULL AND NOT v_few)
+           AND (v_resolved IS NULL OR s.resolved_at <= v_resolved)) AS f (matches)
+         WHERE (p_case_id IS NULL OR s.case_id = p_case_id)
+           AND (p_order_id IS NULL OR s.order_id = p_order_id)
+           AND (v_ids IS NULL OR NOT v_few OR v_ids <> '{}' AND s.case_id = ANY (v_ids))
+           AND CASE WHEN v_few THEN f.matches IS TRUE ELSE f.matches END
            AND (p_after IS NULL OR s.resolved_at IS DISTINCT FROM v_resolved
                 OR (coalesce(d.due_at, 'infinity'), s.opened_at, s.case_id) > (v_due, v_opened, (p_after ->> 'case_id')::bigint))
-         ORDER BY s.resolved_at DESC NULLS FIRST, coalesce(d.due_at, 'infinity'), s.opened_at, s.case_id
+         ORDER BY CASE WHEN v_few THEN s.resolved_at + interval '0' ELSE s.resolved_at END DESC NULLS FIRST,
+                  coalesce(d.due_at, 'infinity'), s.opened_at, s.case_id
          LIMIT v_read
     ), found AS (
         SELECT s.case_id, s.kind, s.order_id, o.order_id IS NOT NULL AS order_known, coalesce(o.merchant, nullif(s.merchant, '')) AS merchant,
@@ -74,6 +86,7 @@ BEGIN
           LEFT JOIN payments.orders AS o ON o.order_id = s.order_id AND (o.merchant = s.merchant OR s.merchant = '' AND NOT o.listed)
           LEFT JOIN payments.movements AS m ON m.merchant = s.merchant AND m.movement_id = s.charge_id
          WHERE (p_provider IS NULL OR coalesce(s.detail ->> 'provider', m.provider) = p_provider)
+           AND (p_until IS NULL OR s.opened_at < p_until)
          ORDER BY s.resolved_at DESC NULLS FIRST, coalesce(s.due_at, 'infinity'), s.opened_at, s.case_id
          LIMIT p_limit
     )
@@ -103,5 +116,5 @@ COMMENT ON FUNCTION payments.operator_case_list(bigint, text, text, text, interv
 resolved ones, the newest first. p_state is open or resolved, p_older_than the time since a case was opened, p_from and p_until bound
 when it was; null means no filter. order_known tells whether the order is one of ours; an open case of such an order has the state
 of describe_open_case. "next" is p_after for the page that follows,
-null on the last one: a page of one provider may have few rows or none, and others follow. Raises IK014 for
-arguments out of range.';
+null on the last one: a page of one provider or of a busy period may have few rows or none, and others follow.
+Raises IK014 for arguments out of range.';

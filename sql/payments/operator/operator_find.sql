@@ -1,4 +1,6 @@
 -- Searches by our IDs and references, all of the providers' IDs, and idempotency keys.
+--
+-- Plans: without a sort, only movements_back can find a refund by its number. movements_apart would read them all.
 CREATE OR REPLACE FUNCTION payments.operator_find(p_numbers text[], p_limit int DEFAULT 100)
 RETURNS TABLE (
     kind     text,
@@ -18,6 +20,7 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_sort = off
 SET jit = off
 AS $function$
 DECLARE
@@ -32,15 +35,16 @@ BEGIN
     v_ids := ARRAY(SELECT s.s FROM unnest(p_numbers) AS n, unnest(payments.operator_spelled(p_text => n.n)) AS s);
     SELECT jsonb_object_agg(p.charge_id, p.provider_id) INTO v_others FROM payments.provider_ids AS p WHERE p.provider_id = ANY (v_all);
     v_ids := v_ids || ARRAY(SELECT jsonb_object_keys(v_others)) || ARRAY(
-        SELECT m.movement_id FROM payments.movements AS m WHERE m.number = ANY (v_all) AND m.kind <> 'charge'
+        (SELECT m.movement_id FROM payments.movements AS m
+          WHERE m.number = ANY (v_all) AND m.kind <> 'charge' ORDER BY m.number)
         UNION
         SELECT m.movement_id FROM payments.movements AS m
          WHERE m.number = ANY (v_all) AND m.kind = 'charge' AND m.number IS NOT NULL AND m.number <> m.order_id
         UNION
         SELECT m.movement_id FROM payments.movements AS m WHERE m.trade_no COLLATE "C" = ANY (v_all));
-    IF NOT EXISTS (SELECT 1 FROM payments.orders AS o WHERE o.order_id = ANY (v_ids)
+    IF NOT EXISTS (SELECT 1 FROM payments.orders AS o WHERE v_ids <> '{}' AND o.order_id = ANY (v_ids)
                    UNION ALL
-                   SELECT 1 FROM payments.movements AS m WHERE m.movement_id = ANY (v_ids)) THEN
+                   SELECT 1 FROM payments.movements AS m WHERE v_ids <> '{}' AND m.movement_id = ANY (v_ids)) THEN
         v_ids := ARRAY(SELECT b.b FROM payments.operator_begun_by(p_keys => v_all) AS b);
     END IF;
 
@@ -54,12 +58,12 @@ BEGIN
       FROM (SELECT 1, 'order', o.order_id, o.order_id, o.merchant, NULL, m.provider, NULL, m.trade_no, o.status, o.amount, o.currency, o.created_at, NULL
               FROM payments.orders AS o
               LEFT JOIN payments.movements AS m ON m.merchant = o.merchant AND m.movement_id = coalesce(o.paid_charge_id, o.open_charge_id)
-             WHERE o.order_id = ANY (v_ids)
+             WHERE v_ids <> '{}' AND o.order_id = ANY (v_ids)
             UNION ALL
             SELECT 2, m.kind, coalesce(m.retry_of, m.movement_id), m.order_id, m.merchant, m.idempotency_key, m.provider, m.number, m.trade_no, m.status, m.amount,
                    m.currency, m.created_at, v_others ->> m.movement_id
               FROM payments.movements AS m
-             WHERE m.movement_id = ANY (v_ids)
+             WHERE v_ids <> '{}' AND m.movement_id = ANY (v_ids)
                -- Refund IDs are unique only per merchant, so check that this row itself matches a search
                -- term.
                AND (ARRAY[lower(m.movement_id), lower(m.number), lower(m.trade_no), lower(m.idempotency_key)] && v_all OR v_others ? m.movement_id)

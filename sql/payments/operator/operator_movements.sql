@@ -30,7 +30,7 @@ DECLARE
     -- Refunds and failed charges are read newest first through movements_apart, a partial index that leaves out all
     -- other charges. These rows are scattered over the table, so fetching each one costs about one page. Such a scan
     -- therefore has a lower limit, c_apart rows. The index also stores failure_kind, so a search for failed refunds
-    -- can skip the other refunds without fetching them.
+    -- can skip the other refunds without fetching them. It passes over at most a year of them.
     c_read  CONSTANT int := 5000;
     c_apart CONSTANT int := 1000;
     v_status text := CASE WHEN p_status = 'refunded' THEN 'succeeded' WHEN p_status = 'closed' THEN 'failed'
@@ -46,6 +46,7 @@ DECLARE
     v_rows  jsonb;
     v_ids   text[];
     v_since timestamptz;
+    v_query text;
 BEGIN
     IF p_kind IS NULL OR p_kind NOT IN ('charge', 'refund') THEN
         RAISE EXCEPTION 'p_kind must be charge or refund' USING ERRCODE = 'IK014';
@@ -84,16 +85,25 @@ BEGIN
                         coalesce(p_after ->> 'id', payments.charge_id_at(p_at => coalesce(p_until, 'infinity'))));
     ELSE
         v_key := format('(m.kind <> ''charge'' OR m.failure_kind IS NOT NULL) AND m.kind COLLATE "C" = %L AND m.created_at >= %L AND m.created_at < %L',
-                        p_kind, coalesce(p_from, '-infinity'), coalesce(p_until, 'infinity'))
-                 || CASE p_status WHEN 'failed' THEN ' AND m.failure_kind IS NOT NULL' ELSE '' END;
+                        p_kind, coalesce(p_from, '-infinity'), coalesce(p_until, 'infinity'));
         IF p_after IS NOT NULL THEN
             v_key := v_key || format(' AND (m.created_at, m.movement_id) < (%L, %L)', p_after ->> 'at', p_after ->> 'id');
         END IF;
+        IF p_status = 'failed' AND p_kind = 'refund' AND v_of IS NULL THEN
+            v_query := 'SELECT m.created_at FROM payments.movements AS m WHERE ' || v_key;
+            EXECUTE format($$%1$s AND m.created_at < (%1$s ORDER BY 1 DESC LIMIT 1) - interval '1 year'
+                             ORDER BY 1 DESC LIMIT 1$$, v_query) INTO v_since;
+            v_key := concat(v_key, ' AND m.created_at > ' || quote_literal(v_since));
+        END IF;
+        v_key := v_key || CASE p_status WHEN 'failed' THEN ' AND m.failure_kind IS NOT NULL' ELSE '' END;
     END IF;
     IF v_of IS NULL THEN
         v_of := format('SELECT m.* FROM payments.movements AS m WHERE %s ORDER BY %s', v_key, v_order);
         EXECUTE format($$SELECT jsonb_build_object('at', m.created_at, 'id', m.movement_id) FROM (%s OFFSET %s LIMIT 1) AS m$$, v_of, v_read - 1)
            INTO v_last;
+        IF v_last IS NULL AND v_since IS NOT NULL THEN
+            v_last := jsonb_build_object('at', v_since + interval '1 microsecond', 'id', '');
+        END IF;
         v_of := v_of || format(' LIMIT %s', v_read);
     END IF;
 

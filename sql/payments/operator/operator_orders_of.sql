@@ -18,7 +18,8 @@ BEGIN
     IF p_scope <> 'webhook' AND NOT starts_with(p_key, chr(167)) THEN -- see apply_webhook
         v_ids := ARRAY(SELECT payments.operator_begun_by(p_keys => ARRAY[p_key], p_scope => p_scope));
         RETURN QUERY
-        SELECT DISTINCT m.order_id FROM payments.movements AS m WHERE m.merchant = p_scope AND m.movement_id = ANY (v_ids);
+        SELECT DISTINCT m.order_id FROM payments.movements AS m
+         WHERE m.merchant = p_scope AND v_ids <> '{}' AND m.movement_id = ANY (v_ids);
         RETURN;
     END IF;
     RETURN QUERY

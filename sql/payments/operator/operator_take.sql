@@ -29,7 +29,8 @@ BEGIN
     -- one less than the new token.
     SELECT * INTO v_row
       FROM payments.movements AS m
-     WHERE v_outcome = 'taken' AND m.due_at IS NOT NULL AND m.merchant = p_scope AND m.idempotency_key = p_key AND m.fence = v_fence - 1;
+     WHERE v_outcome = 'taken' AND m.merchant = p_scope AND m.idempotency_key = p_key AND m.fence = v_fence - 1
+       AND m.due_at BETWEEN '-infinity' AND 'infinity'; -- Without statistics, IS NOT NULL would not use movements_due.
     IF FOUND THEN
         PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_scope AND o.order_id = v_row.order_id FOR NO KEY UPDATE;
         SELECT * INTO STRICT v_row FROM payments.movements AS m WHERE m.merchant = p_scope AND m.movement_id = v_row.movement_id;

@@ -12,6 +12,7 @@ LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
 AS $function$
 DECLARE
     v_merchant text := coalesce(p_merchant, (SELECT o.merchant FROM payments.orders AS o WHERE o.order_id = p_order_id AND NOT o.listed), '');

@@ -17,6 +17,9 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 	"github.com/gorilla/mux"
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/operator"
 )
 
 // call is something to measure. Its function prepares it, and returns the part that counts.
@@ -176,7 +179,8 @@ func (s *shop) listConsoleCalls() (calls []call) {
 		"/orders": {""}, "/payments": {""}, "/refunds": {""}, "/statements": {""},
 		"/cases": {"", "resolved dispute|state=resolved&kind=dispute", "resolved oversold|state=resolved&kind=oversold",
 			"resolved of plain|state=resolved&merchant=plain", "resolved at wechat|state=resolved&provider=wechat",
-			"resolved on a day|state=resolved&day=" + day},
+			"resolved on a day|state=resolved&day=" + day,
+			"resolved of shop on a day|state=resolved&merchant=shop&day=" + day},
 		"/key":   {"old|scope=shop&key=key-o003"},
 		"/order": {"old|id=" + order}, "/reverse-repayment": {"new|reference=bank&order=" + repaid},
 		"/refund":                    {"old|left=700&amount=1&reason=x&order=" + order + "&refund=" + refundID},
@@ -229,6 +233,21 @@ func (s *shop) readFilterForm(path string, samples map[string][]string) (queries
 		}
 	}
 	return queries
+}
+
+// listKeySearches returns the console's searches for keys, with a limit that both sizes reach.
+func (s *shop) listKeySearches() (calls []call) {
+	desk, err := operator.New(s.t.Context(), s.owner, api.Stored)
+	require.NoError(s.t, err)
+	for _, filter := range []operator.Filter{
+		{Text: "nothing"}, {Text: "key-o002"}, {Route: "/v1/refunds"}, {Status: "5xx"}, {State: "completed"},
+	} {
+		calls = append(calls, unprepared("1,000 keys by "+filter.Text+filter.Route+filter.Status+filter.State, func() {
+			_, err := desk.PageKeys(s.t.Context(), filter, 1000)
+			require.NoError(s.t, err)
+		}))
+	}
+	return calls
 }
 
 // listBackgroundCalls returns one round of each loop that Server.Run starts.

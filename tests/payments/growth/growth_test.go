@@ -37,26 +37,20 @@ var caps = []struct {
 }{
 	// A scan reads up to 2,000 orders or cases, or 5,000 charges, and a total looks at 1,000 disputes.
 	{regexp.MustCompile(`^/console/(orders|payments|cases\?resolved at)`), 30_000},
+	// A scan reads up to 1,000 refunds, or the index entries of a year to find the failed ones.
 	{regexp.MustCompile(`^/console/refunds`), 1_500},
+	// A filter on keys passes over up to 100,000 keys, at most four times. listKeySearches shows that it stops.
+	{regexp.MustCompile(`^/console/keys\?(q=|route=|status=|state=completed)`), 400_000},
+	{regexp.MustCompile(`^1,000 keys`), 4_000},
 	// The list of keys stops after 10,000 keys, and a search for a key after 5,000 charges and 5,000 refunds.
 	{regexp.MustCompile(`^/console/keys`), 45_000},
 	{regexp.MustCompile(`^/console/(key\?|search)`), 8_000},
+	// For each provider, a day reads the movements of 17 days, in whole ranges of 128 pages.
+	{regexp.MustCompile(`^/console/statements\?day`), 4_000},
 	// guard.stats reads up to 4,096 pages, and the doctor up to 10,000 of each table with a counter.
 	{regexp.MustCompile(`^(GET /metrics|/console/live)`), 6_000},
 	{regexp.MustCompile(`^/console/upkeep`), 30_000},
 }
-
-// stillGrowing matches the name of a call, followed by the state of the statistics, if that call is known to grow.
-var stillGrowing = regexp.MustCompile(strings.Join([]string{
-	// This passes over the cases since the day. An index would have to find them.
-	`^/console/cases\?resolved on a day`,
-	// The planner takes the index of refunds and disputes for empty, or an order ID for one of 200.
-	`^/console/(search|key|order|refund|refuse|reverse-repayment)\?.*, (stale|missing)$`,
-	// A filter on keys may read all that have not expired.
-	`^/console/keys\?(q|state|route|status)=`,
-	// It reads about twice as much at ten times the size.
-	`^/console/statements\?day`,
-}, "|"))
 
 // The planner's statistics, in the order in which a shop goes through them.
 var statistics = []struct{ name, sql string }{
@@ -95,8 +89,7 @@ func compareSizes(t *testing.T, orders int) {
 		for i, state := range statistics {
 			before, after := small[name][i], large[name][i]
 			fmt.Fprintf(&table, " | %6d %6d", before, after)
-			isKnown := stillGrowing.MatchString(name + ", " + state.name)
-			if after > max(limit, int(allowedGrowth*float64(before))) && !isKnown {
+			if after > max(limit, int(allowedGrowth*float64(before))) {
 				t.Errorf("%s grows from %d to %d buffers with %s statistics", name, before, after, state.name)
 			}
 			if strings.HasPrefix(name, "GET /v1/orders") && strings.HasSuffix(name, " of plain") {
@@ -111,8 +104,8 @@ func compareSizes(t *testing.T, orders int) {
 func measure(t *testing.T, orders int, step time.Duration) (names []string, buffers map[string][]int) {
 	s := openShop(t)
 	s.grow(orders, step)
-	calls := slices.DeleteFunc(slices.Concat(s.listAPICalls(), s.listConsoleCalls(), s.listBackgroundCalls()),
-		func(c call) bool { return !regexp.MustCompile(*only).MatchString(c.name) })
+	calls := slices.Concat(s.listAPICalls(), s.listConsoleCalls(), s.listKeySearches(), s.listBackgroundCalls())
+	calls = slices.DeleteFunc(calls, func(c call) bool { return !regexp.MustCompile(*only).MatchString(c.name) })
 	buffers = map[string][]int{}
 	for _, c := range calls {
 		names = append(names, c.name)

@@ -223,6 +223,7 @@ func (s *shop) grow(orders int, step time.Duration) {
 	s.exec(multiplySQL)
 	s.exec("SELECT pg_temp.multiply($1, $2)", orders/seedOrders-1, step)
 	s.exec(addDormant)
+	s.exec("SELECT brin_summarize_new_values('payments.movements_created')") // as autovacuum does, at any moment
 	require.NoError(s.t, apikeys.Store(s.t.Context(), s.conn, "sk_test_dormant", "dormant", ""))
 
 	s.create()
