@@ -42,10 +42,12 @@ BEGIN
          WHERE m.number = ANY (v_all) AND m.kind = 'charge' AND m.number IS NOT NULL AND m.number <> m.order_id
         UNION
         SELECT m.movement_id FROM payments.movements AS m WHERE m.trade_no COLLATE "C" = ANY (v_all));
-    IF NOT EXISTS (SELECT 1 FROM payments.orders AS o WHERE v_ids <> '{}' AND o.order_id = ANY (v_ids)
+    -- No ID is empty. It stands in for v_ids <> '{}', which Citus cannot plan beside an outer join.
+    v_ids := v_ids || ''::text;
+    IF NOT EXISTS (SELECT 1 FROM payments.orders AS o WHERE o.order_id = ANY (v_ids)
                    UNION ALL
-                   SELECT 1 FROM payments.movements AS m WHERE v_ids <> '{}' AND m.movement_id = ANY (v_ids)) THEN
-        v_ids := ARRAY(SELECT b.b FROM payments.operator_begun_by(p_keys => v_all) AS b);
+                   SELECT 1 FROM payments.movements AS m WHERE m.movement_id = ANY (v_ids)) THEN
+        v_ids := ARRAY(SELECT b.b FROM payments.operator_begun_by(p_keys => v_all) AS b) || ''::text;
     END IF;
 
     -- If several merchants share a provider account, a case about that account may name no merchant. Find the merchant
@@ -58,12 +60,12 @@ BEGIN
       FROM (SELECT 1, 'order', o.order_id, o.order_id, o.merchant, NULL, m.provider, NULL, m.trade_no, o.status, o.amount, o.currency, o.created_at, NULL
               FROM payments.orders AS o
               LEFT JOIN payments.movements AS m ON m.merchant = o.merchant AND m.movement_id = coalesce(o.paid_charge_id, o.open_charge_id)
-             WHERE v_ids <> '{}' AND o.order_id = ANY (v_ids)
+             WHERE o.order_id = ANY (v_ids)
             UNION ALL
             SELECT 2, m.kind, coalesce(m.retry_of, m.movement_id), m.order_id, m.merchant, m.idempotency_key, m.provider, m.number, m.trade_no, m.status, m.amount,
                    m.currency, m.created_at, v_others ->> m.movement_id
               FROM payments.movements AS m
-             WHERE v_ids <> '{}' AND m.movement_id = ANY (v_ids)
+             WHERE m.movement_id = ANY (v_ids)
                -- Refund IDs are unique only per merchant, so check that this row itself matches a search
                -- term.
                AND (ARRAY[lower(m.movement_id), lower(m.number), lower(m.trade_no), lower(m.idempotency_key)] && v_all OR v_others ? m.movement_id)
