@@ -12,8 +12,12 @@ BEGIN
     END IF;
     PERFORM 1 FROM payments.movements OFFSET 1000 LIMIT 1;
     IF NOT FOUND THEN
-        EXECUTE $$CREATE INDEX movements_listed ON payments.movements (merchant COLLATE "POSIX", kind COLLATE "POSIX",
-            (CASE WHEN kind = 'charge' THEN '-infinity' ELSE created_at END), movement_id COLLATE "POSIX")$$;
+        -- One index with an expression could serve both orders, but would cost each charge half as much again.
+        EXECUTE 'CREATE INDEX movements_listed ON payments.movements
+                     (merchant COLLATE "POSIX", kind COLLATE "POSIX", movement_id COLLATE "POSIX")';
+        EXECUTE $$CREATE INDEX movements_listed_back ON payments.movements
+                      (merchant, kind COLLATE "POSIX", created_at, movement_id COLLATE "POSIX")
+                   WHERE kind COLLATE "POSIX" <> 'charge'$$;
     END IF;
     PERFORM 1 FROM payments.cases OFFSET 1000 LIMIT 1;
     IF NOT FOUND THEN

@@ -44,9 +44,11 @@ func TestUpgradeGivesEveryRowItsMerchant(t *testing.T) {
 		var files []uint32
 		require.NoError(t, conn.QueryRow(t.Context(), "SELECT array_agg(relfilenode) FROM pg_class").Scan(&files))
 		require.NoError(t, migrations.Apply(t.Context(), conn))
+		// TestLargeTablesAreIndexedAfterTheUpgrade covers the indexes that this query leaves out.
 		var rebuilt []string
 		require.NoError(t, conn.QueryRow(t.Context(), `SELECT array_agg(relname::text) FROM pg_class
-			WHERE relname ~ '^(orders|movements|journal|outbox|once_per|cases_pkey|order_items)' AND relfilenode <> ALL ($1)`, files).Scan(&rebuilt))
+			WHERE relname ~ '^(orders|movements|journal|outbox|once_per|cases_pkey|order_items)' AND relfilenode <> ALL ($1)
+			  AND relname !~ '^(orders_lanes|movements_listed(_back)?|outbox_undelivered)$'`, files).Scan(&rebuilt))
 		require.Empty(t, rebuilt, "%s: built while the tables were locked", dump)
 		createOrder("after")
 		requireMerchants()

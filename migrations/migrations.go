@@ -123,8 +123,11 @@ SELECT s.statement
            ('outbox_undelivered', 'outbox (created_at)
              WHERE coalesce(delivered_at, withdrawn_at) IS NULL AND (feed_position IS NULL OR attempts > 0)'),
            ('orders_lanes', 'orders (merchant, lane, created_at) WHERE lane IS NOT NULL'),
-           ('movements_listed', $$movements (merchant COLLATE "POSIX", kind COLLATE "POSIX",
-             (CASE WHEN kind = 'charge' THEN '-infinity' ELSE created_at END), movement_id COLLATE "POSIX")$$),
+           ('movements_listed', 'movements
+             (merchant COLLATE "POSIX", kind COLLATE "POSIX", movement_id COLLATE "POSIX")'),
+           ('movements_listed_back', $$movements
+             (merchant, kind COLLATE "POSIX", created_at, movement_id COLLATE "POSIX")
+             WHERE kind COLLATE "POSIX" <> 'charge'$$),
            ('cases_kind', 'cases (kind COLLATE "POSIX", resolved_at)'),
            ('cases_opened', 'cases (opened_at) WHERE isfinite(opened_at)')
        ) AS w (name, definition),

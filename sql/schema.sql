@@ -449,11 +449,8 @@ CREATE TABLE payments.movements (
 CREATE INDEX movements_apart ON payments.movements USING btree (kind COLLATE "C", created_at, movement_id, failure_kind COLLATE "C") WHERE kind <> 'charge'::text OR failure_kind IS NOT NULL;
 CREATE INDEX movements_created ON payments.movements USING brin (created_at) WITH (autosummarize='on');
 CREATE INDEX movements_due ON payments.movements USING btree (due_at) WHERE due_at IS NOT NULL;
-CREATE INDEX movements_listed ON payments.movements USING btree (merchant COLLATE "POSIX", kind COLLATE "POSIX", (
-CASE
-    WHEN kind = 'charge'::text THEN '-infinity'::timestamp with time zone
-    ELSE created_at
-END), movement_id COLLATE "POSIX");
+CREATE INDEX movements_listed ON payments.movements USING btree (merchant COLLATE "POSIX", kind COLLATE "POSIX", movement_id COLLATE "POSIX");
+CREATE INDEX movements_listed_back ON payments.movements USING btree (merchant, kind COLLATE "POSIX", created_at, movement_id COLLATE "POSIX") WHERE (kind COLLATE "POSIX") <> 'charge'::text;
 CREATE INDEX movements_order ON payments.movements USING btree (order_id, merchant);
 CREATE INDEX movements_trade ON payments.movements USING btree (trade_no COLLATE "C");
 CREATE UNIQUE INDEX movements_back ON payments.movements USING btree (number, provider COLLATE "C", account) WHERE kind <> 'charge'::text;

@@ -128,11 +128,12 @@ func TestHeldOrderBesideAnEarlierServer(t *testing.T) {
 // In a large table, a migration must leave its index to a concurrent build, which gives the same index.
 func TestLargeTablesAreIndexedAfterTheUpgrade(t *testing.T) {
 	t.Parallel()
-	const indexes = "('payments.outbox_undelivered', 'payments.refusals_owed', 'payments.movements_listed')"
+	const indexes = `('payments.outbox_undelivered', 'payments.refusals_owed', 'payments.movements_listed',
+		'payments.movements_listed_back', 'payments.orders_lanes', 'payments.cases_kind', 'payments.cases_opened')`
 	const describe = `SELECT pg_get_indexdef(x.indexrelid) || x.indisvalid FROM pg_index AS x
 		WHERE x.indexrelid::regclass::text IN ` + indexes + ` ORDER BY 1`
 	want := queryStrings(t, pgtest.New(t).Conn(t), describe)
-	require.Len(t, want, 3)
+	require.Len(t, want, 7)
 
 	conn := pgtest.Empty(t).Conn(t)
 	require.NoError(t, findLastReleaseWithoutHolds().Restore(t.Context(), conn))
@@ -146,6 +147,10 @@ func TestLargeTablesAreIndexedAfterTheUpgrade(t *testing.T) {
 		  FROM (SELECT * FROM payments.movements WHERE kind = 'charge' LIMIT 1) AS m, generate_series(1, 1001) AS n,
 		       jsonb_populate_record(NULL::payments.movements,
 		           to_jsonb(m) || jsonb_build_object('movement_id', 'many-' || n, 'number', 'many-' || n)) AS r;
+		INSERT INTO payments.orders (merchant, order_id, amount, currency, status, created_at, updated_at)
+		SELECT 'shop', 'many-' || n, 100, 'CNY', 'pending', now(), now() FROM generate_series(1, 1001) AS n;
+		INSERT INTO payments.cases (merchant, order_id, kind, detail, opened_at)
+		SELECT 'shop', 'many-' || n, 'oversold', '{}', now() FROM generate_series(1, 1001) AS n;
 		RESET session_replication_role;
 		CREATE TABLE public.builds (query text);
 		CREATE FUNCTION public.note_build() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN

@@ -1,7 +1,7 @@
 -- Lists a merchant's charges, refunds or disputes, newest first.
 --
 -- Charges are sorted by ID, which begins with their time. Refunds and disputes are sorted by time and then by ID. The
--- index movements_listed has that order. Its collation POSIX keeps other queries from using it.
+-- indexes movements_listed and movements_listed_back have those orders. Their collation keeps other queries off them.
 CREATE OR REPLACE FUNCTION payments.list_movements(
     p_merchant  text,
     p_kind      text,
@@ -23,7 +23,7 @@ SET jit = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
 DECLARE
-    v_before    timestamptz := CASE WHEN p_kind = 'charge' THEN '-infinity' ELSE coalesce(p_before, 'infinity') END;
+    v_before    timestamptz := coalesce(p_before, 'infinity');
     v_before_id text := coalesce(p_before_id, 'ch_~');
     v_found     text[];
     v_ids       text[];
@@ -36,16 +36,17 @@ BEGIN
     IF p_number IS NOT NULL OR p_trade_no IS NOT NULL THEN
         v_found := payments.find_movement_ids(p_merchant => p_merchant, p_kind => p_kind, p_number => p_number, p_trade_no => p_trade_no);
     END IF;
+    -- The arguments are constants in a custom plan, so only the conditions and the order of one kind remain.
     v_ids := ARRAY(
         SELECT m.movement_id FROM payments.movements AS m
-         WHERE m.merchant = p_merchant AND m.kind COLLATE "POSIX" = p_kind AND NOT m.superseded
+         WHERE m.merchant = p_merchant AND (m.kind = p_kind) IS TRUE AND NOT m.superseded
            AND (p_order_id IS NULL OR m.order_id = p_order_id)
            AND (v_found IS NULL OR v_found <> '{}' AND m.movement_id = ANY (v_found))
-           AND (p_order_id IS NOT NULL OR v_found IS NOT NULL OR m.merchant COLLATE "POSIX" = p_merchant)
-           AND (CASE WHEN m.kind = 'charge' THEN '-infinity' ELSE m.created_at END, m.movement_id COLLATE "POSIX")
-               < (v_before, v_before_id)
-         ORDER BY CASE WHEN m.kind = 'charge' THEN '-infinity' ELSE m.created_at END DESC,
-                  m.movement_id COLLATE "POSIX" DESC
+           AND (p_order_id IS NOT NULL OR v_found IS NOT NULL
+                OR m.kind COLLATE "POSIX" = p_kind AND (p_kind <> 'charge' OR m.merchant COLLATE "POSIX" = p_merchant))
+           AND CASE WHEN p_kind = 'charge' THEN m.movement_id COLLATE "POSIX" < v_before_id
+                    ELSE (m.created_at, m.movement_id COLLATE "POSIX") < (v_before, v_before_id) END
+         ORDER BY CASE WHEN p_kind <> 'charge' THEN m.created_at END DESC, m.movement_id COLLATE "POSIX" DESC
          LIMIT p_limit);
     IF p_kind = 'refund' AND v_ids <> '{}' THEN
         FOR v_refund IN SELECT * FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = ANY (v_ids) LOOP
