@@ -160,7 +160,8 @@ func (d *Desk) GetRecovery(ctx context.Context) (window *RecoveryWindow, err err
 // ListRecentOrderIDs returns a sample of a merchant's order IDs.
 func (d *Desk) ListRecentOrderIDs(ctx context.Context, merchant string) (ids []string, err error) {
 	err = d.pool.QueryRow(ctx, `SELECT pg_catalog.array_agg(o.order_id)
-		FROM (SELECT order_id FROM payments.orders WHERE merchant = $1 ORDER BY created_at DESC LIMIT 1000) AS o`, merchant).Scan(&ids)
+		FROM (SELECT order_id FROM payments.orders WHERE merchant COLLATE "POSIX" = $1
+		       ORDER BY created_at DESC LIMIT 1000) AS o`, merchant).Scan(&ids)
 	return ids, wrapError("read recent order IDs", err)
 }
 
