@@ -70,7 +70,7 @@ func findHandlerPrograms(ctx context.Context) (current, released string, err err
 }
 
 func startHandlers(ctx context.Context, program, databaseURL string, environment ...string) (*handlers, error) {
-	process := exec.CommandContext(ctx, program, "handlers") //nolint:gosec // a version of this program
+	process := exec.CommandContext(ctx, program, "handlers")
 	process.Env, process.Stderr = slices.Concat(os.Environ(), environment), os.Stderr
 	process.Env = append(process.Env, databaseVariable+"="+databaseURL)
 	alive, err := process.StdinPipe()
