@@ -108,10 +108,6 @@ func (x *exchange) rewrite(pr *httputil.ProxyRequest) {
 	if x.attempt.CheckFirst {
 		pr.Out.Header.Set(recoveredHeader, "true")
 	}
-	// ReverseProxy has wrapped the body, and net/http sends the headers of a wrapped body in a write of their own.
-	if pr.Out.ContentLength > 0 && fitsOneWrite(pr.Out) {
-		pr.Out.Body = io.NopCloser(x.body.open())
-	}
 }
 
 // downstreamKey returns a UUID for the upstream's own calls to providers. It is the same for every retry of a

@@ -1,11 +1,6 @@
 package proxy
 
-import (
-	"context"
-	"net"
-	"net/http"
-	"time"
-)
+import "time"
 
 // CountWaiting returns how many duplicates are waiting.
 func (p *Proxy) CountWaiting() int { return len(p.waiters) }
@@ -47,18 +42,4 @@ func (p *Proxy) CountQueuedBodies() int64 { return p.memory.queued.Load() }
 // SetQueueLimits sets how long a body waits for memory, and how many requests are admitted. Call it before any request.
 func (p *Proxy) SetQueueLimits(wait time.Duration, requests int) {
 	p.memory.bodyWait, p.admission.Limit = wait, requests
-}
-
-// WrapConnections passes each new connection to the upstream through wrap. Call it before any request.
-func (p *Proxy) WrapConnections(wrap func(net.Conn) net.Conn) {
-	transport := p.transport.(*http.Transport)
-	dial := transport.DialContext
-	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := dial(ctx, network, address)
-		if err == nil {
-			counted := conn.(*countedConn)
-			counted.Conn = wrap(counted.Conn)
-		}
-		return conn, err
-	}
 }

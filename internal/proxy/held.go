@@ -30,7 +30,7 @@ func (b *heldBody) open() io.Reader {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.isRead = b.size <= smallBody && b.release != nil; b.isRead {
-		return bytes.NewReader(b.data) // net/http sends a body of this type in one write with the headers
+		return bytes.NewReader(b.data)
 	}
 	return &heldReader{body: b}
 }

@@ -48,23 +48,7 @@ func newTransport(limits Connections) *http.Transport {
 		MaxIdleConns:           1024,
 		MaxIdleConnsPerHost:    1024,
 		MaxResponseHeaderBytes: 256 << 10,
-		WriteBufferSize:        writeBuffer,
 	}
-}
-
-const writeBuffer = 4 << 10
-
-// fitsOneWrite reports whether a whole request fits in the transport's buffer. A larger one must send its headers
-// first, because net/http does not move a request off a blocked connection if a write fails within the body.
-func fitsOneWrite(r *http.Request) bool {
-	const addedLater = 1 << 10 // the host, the length and the trace headers
-	size := addedLater + len(r.URL.RequestURI()) + int(r.ContentLength)
-	for name, values := range r.Header {
-		for _, value := range values {
-			size += len(name) + len(": \r\n") + len(value)
-		}
-	}
-	return size <= writeBuffer
 }
 
 // newGRPCTransport returns a transport that uses HTTP/2, which gRPC needs. Without TLS, it speaks HTTP/2 from the
