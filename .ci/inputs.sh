@@ -2,7 +2,7 @@
 # Decides what a step of .ci/run depends on: every file except those listed here, and the installed tools.
 # The tests in tests/ci check each list against the step's Go dependencies, and against the paths that its tests name.
 
-prose=(':(glob)*.md' docs)
+prose=(':(glob)*.md' docs .ci/budgets.txt)
 packages=(clients/{go,java,node,python})
 payment_api=(internal/{api,casetext,doctor,merchants,operator,outbox,payments,reconciliation,server})
 payment_api+=(cmd internal/{cli,demo,verify}) # with its commands
@@ -18,7 +18,8 @@ list_ignored() {
     local subject=${1%-matrix} others=("${prose[@]}" bench)
     case $subject in
     manual | quickstart) return ;;
-    lint) others=(':(glob)*.md' ':(glob)docs/**/*.'{md,png}) ;; # docs also has Go tests and the site's scripts.
+    # docs also has Go tests and the site's scripts.
+    lint) others=(':(glob)*.md' ':(glob)docs/**/*.'{md,png} .ci/budgets.txt) ;;
     examples) others=("${prose[@]}" "$console") ;;
     server | upgrade) others+=("${packages[@]}" examples) ;;
     payments | simulation | race) others+=("${packages[@]}" examples "$console") ;;
