@@ -18,8 +18,7 @@ list_ignored() {
     local subject=${1%-matrix} others=("${prose[@]}" bench)
     case $subject in
     manual | quickstart) return ;;
-    # docs also has Go tests and the site's scripts.
-    lint) others=(':(glob)*.md' ':(glob)docs/**/*.'{md,png} .ci/budgets.txt) ;;
+    lint) others=(':(glob)*.md' ':(glob)docs/**/*.'{md,png}) ;; # docs also has Go tests and the site's scripts.
     examples) others=("${prose[@]}" "$console") ;;
     server | upgrade) others+=("${packages[@]}" examples) ;;
     payments | simulation | race) others+=("${packages[@]}" examples "$console") ;;
