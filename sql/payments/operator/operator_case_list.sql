@@ -35,6 +35,8 @@ DECLARE
     -- A few cases are found by their IDs or their order. The other filters and the sort must then use no index.
     v_few      boolean := p_case_id IS NOT NULL OR p_order_id IS NOT NULL;
     v_ids      bigint[];
+    v_keys     text[];
+    v_known    jsonb;
     v_rows     jsonb;
     v_next     jsonb;
 BEGIN
@@ -56,8 +58,9 @@ BEGIN
     IF p_provider IS NULL AND (v_few OR v_ids IS NULL) THEN
         v_read := p_limit;
     END IF;
-    WITH looked AS NOT MATERIALIZED (
-        SELECT s.*, d.due_at
+    SELECT jsonb_agg(to_jsonb(s.*)) INTO v_rows FROM (
+        SELECT s.case_id, s.kind, s.order_id, s.merchant, s.charge_id, s.detail, d.due_at, s.opened_at, s.resolved_at,
+               s.resolved_by, s.reason
           FROM payments.cases AS s
          CROSS JOIN LATERAL (SELECT (s.detail ->> 'respond_by')::timestamptz) AS d (due_at)
          CROSS JOIN LATERAL (SELECT (p_kind IS NULL OR s.kind = p_kind COLLATE "POSIX")
@@ -77,34 +80,43 @@ BEGIN
                 OR (coalesce(d.due_at, 'infinity'), s.opened_at, s.case_id) > (v_due, v_opened, (p_after ->> 'case_id')::bigint))
          ORDER BY CASE WHEN v_few THEN s.resolved_at + interval '0' ELSE s.resolved_at END DESC NULLS FIRST,
                   coalesce(d.due_at, 'infinity'), s.opened_at, s.case_id
-         LIMIT v_read
-    ), found AS (
-        SELECT s.case_id, s.kind, s.order_id, o.order_id IS NOT NULL AS order_known, coalesce(o.merchant, nullif(s.merchant, '')) AS merchant,
-               coalesce(s.detail ->> 'currency', o.currency) AS currency,
-               coalesce(s.detail ->> 'provider', m.provider) AS provider, s.detail, s.due_at, s.opened_at, s.resolved_at, s.resolved_by, s.reason
-          FROM looked AS s
-          LEFT JOIN payments.orders AS o ON o.order_id = s.order_id AND (o.merchant = s.merchant OR s.merchant = '' AND NOT o.listed)
-          LEFT JOIN payments.movements AS m ON m.merchant = s.merchant AND m.movement_id = s.charge_id
-         WHERE (p_provider IS NULL OR coalesce(s.detail ->> 'provider', m.provider) = p_provider)
-           AND (p_until IS NULL OR s.opened_at < p_until)
-         ORDER BY s.resolved_at DESC NULLS FIRST, coalesce(s.due_at, 'infinity'), s.opened_at, s.case_id
-         LIMIT p_limit
-    )
-    SELECT jsonb_agg(to_jsonb(f.*)),
-           CASE count(*) WHEN p_limit THEN jsonb_agg(to_jsonb(f.*)) -> -1 ELSE (
-               SELECT to_jsonb(s.*)
-                 FROM looked AS s
-                ORDER BY s.resolved_at DESC NULLS FIRST, coalesce(s.due_at, 'infinity'), s.opened_at, s.case_id
-               OFFSET v_read - 1) END
-      INTO v_rows, v_next
-      FROM found AS f;
-    -- This is a separate statement because, on Citus, a query on a shard cannot call a function that reads tables.
-    SELECT jsonb_agg(CASE WHEN r.value ->> 'resolved_at' IS NULL AND (r.value -> 'order_known')::boolean
-                          THEN r.value || jsonb_build_object('state', payments.describe_open_case(
-                                   p_merchant => r.value ->> 'merchant', p_case_id => (r.value -> 'case_id')::bigint))
-                          ELSE r.value END ORDER BY r.ordinality)
+         LIMIT v_read) AS s;
+    v_next := v_rows -> (v_read - 1);
+
+    -- Charges and orders are looked up by ID. To join them with a limited subquery, Citus would copy both tables.
+    v_keys := ARRAY(SELECT r ->> 'charge_id' FROM jsonb_array_elements(v_rows) AS r
+                     WHERE r ->> 'charge_id' IS NOT NULL AND r #>> '{detail,provider}' IS NULL);
+    IF v_keys <> '{}' THEN
+        SELECT jsonb_object_agg(m.merchant || chr(1) || m.movement_id, m.provider) INTO v_known
+          FROM payments.movements AS m WHERE m.movement_id = ANY (v_keys);
+    END IF;
+    SELECT jsonb_agg(f.shown), array_agg(f.order_id) INTO v_rows, v_keys FROM (
+        SELECT r - 'charge_id' || jsonb_build_object('provider', p.provider), r ->> 'order_id'
+          FROM jsonb_array_elements(v_rows) AS r,
+               coalesce(r #>> '{detail,provider}', v_known ->> ((r ->> 'merchant') || chr(1) || (r ->> 'charge_id')))
+               AS p (provider)
+         WHERE (p_provider IS NULL OR p.provider = p_provider)
+           AND (p_until IS NULL OR (r ->> 'opened_at')::timestamptz < p_until)
+         LIMIT p_limit) AS f (shown, order_id);
+    IF cardinality(v_keys) = p_limit THEN
+        v_next := v_rows -> -1;
+    END IF;
+    -- The case of an unlisted merchant's order may name no merchant.
+    SELECT jsonb_object_agg(o.merchant || chr(1) || o.order_id, jsonb_build_array(o.merchant, o.currency))
+           || jsonb_object_agg(CASE WHEN o.listed THEN o.merchant ELSE '' END || chr(1) || o.order_id,
+                               jsonb_build_array(o.merchant, o.currency)) INTO v_known
+      FROM payments.orders AS o WHERE o.order_id = ANY (v_keys);
+    SELECT jsonb_agg(r.value || jsonb_build_object(
+               'order_known', o.known IS NOT NULL,
+               'merchant', coalesce(o.known ->> 0, nullif(r.value ->> 'merchant', '')),
+               'currency', coalesce(r.value #>> '{detail,currency}', o.known ->> 1))
+           || CASE WHEN r.value ->> 'resolved_at' IS NULL AND o.known IS NOT NULL
+                   THEN jsonb_build_object('state', payments.describe_open_case(
+                            p_merchant => o.known ->> 0, p_case_id => (r.value -> 'case_id')::bigint))
+                   ELSE '{}' END ORDER BY r.ordinality)
       INTO v_rows
-      FROM jsonb_array_elements(v_rows) WITH ORDINALITY AS r;
+      FROM jsonb_array_elements(v_rows) WITH ORDINALITY AS r,
+           LATERAL (SELECT v_known -> ((r.value ->> 'merchant') || chr(1) || (r.value ->> 'order_id'))) AS o (known);
     RETURN jsonb_build_object('rows', coalesce(v_rows, '[]'), 'next', CASE WHEN v_next IS NOT NULL THEN
         jsonb_build_object('resolved_at', v_next -> 'resolved_at', 'due_at', v_next -> 'due_at',
                            'opened_at', v_next -> 'opened_at', 'case_id', v_next -> 'case_id') END);
