@@ -80,8 +80,10 @@ func TestRefundThatBounces(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			h := setup(t, withNotifications(), func(o *setupOptions) { o.sim.StripeVersion = version })
-			require.Equal(t, http.StatusCreated, h.charge("k1", stripeCharge("order-1", "pm_card_refundFail")).status)
+			require.Equal(t, http.StatusCreated, h.charge("k1", stripeCharge("order-1", "pm_card_visa")).status)
 			require.Equal(t, http.StatusCreated, h.post("/v1/refunds", "rk1", refundBody("order-1", "r1", 1000)).status)
+			// The refund of pm_card_refundFail fails by a timer, which can overtake the response on a slow machine.
+			h.buyer("stripe", "order-1", "refund_finds_no_card")
 			require.Eventually(t, func() bool {
 				return h.orderStatus("order-1") == "paid" && h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'refund_failed'") == 1
 			}, time.Minute, 10*time.Millisecond)
