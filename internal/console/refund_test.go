@@ -149,10 +149,15 @@ func TestRefundOnce(t *testing.T) {
 	for range 5 {
 		clicks.Go(func() {
 			page := ann.submit(confirm, "/console/refund", nil)
-			for tries := 0; page.status == http.StatusServiceUnavailable && tries < 20; tries++ { // a busy server sheds load
+			for range 20 {
+				// A busy server sheds load, and a click waits only a second behind another one.
+				isOrderBusy := strings.Contains(page.text(), "Others are working on this order")
+				if page.status != http.StatusServiceUnavailable && !isOrderBusy {
+					break
+				}
 				page = ann.submit(confirm, "/console/refund", nil)
 			}
-			require.Equal(t, http.StatusOK, page.status)
+			require.Equal(t, http.StatusOK, page.status, page.text())
 			require.Contains(t, page.path, "/console/order?id=order-1&merchant=shop&refund=rf_")
 		})
 	}
