@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/timeouts"
 )
 
 // quickly runs one experiment as `bench quick` does, after applying a file from testdata that modifies the guard.
@@ -22,6 +24,8 @@ func quickly(t *testing.T, experiment, change string) error {
 // This test covers only broken guards; `make bench-quick` in CI shows that a correct one passes. The subtests run one
 // after another, because they share the cores and the disk.
 func TestTheQuickRunRejectsABrokenGuard(t *testing.T) {
+	// Under Valgrind and beside other tests, a connection's first charge outlasts the payment API's timeouts.
+	defer timeouts.SetFactor(timeouts.SetFactor(20))
 	t.Run("wrong bytes", func(t *testing.T) {
 		require.ErrorContains(t, quickly(t, "latency", "wrong_replay.sql"), "other bytes")
 	})
