@@ -10,6 +10,9 @@ import { allowTypos, matchPrefix, tokenize } from './search.js';
 
 const base = (process.env.PAYONCE_SITE_BASE ?? '').replace(/\/?$/, '/');
 
+// These pages describe earlier behavior, which would hide today's in the search.
+const history = ['CHANGELOG.md', 'docs/earlier-releases.md'];
+
 copyPages('pages');
 cpSync('node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js', 'pages/public/mermaid.js');
 
@@ -94,8 +97,7 @@ export default defineConfig({
       provider: 'local',
       options: {
         detailedView: true,
-        // The changelog describes earlier behavior, which would hide today's.
-        _render: (text, env, markdown) => (env.relativePath === 'CHANGELOG.md' ? '' : markdown.render(text, env)),
+        _render: (text, env, markdown) => (history.includes(env.relativePath) ? '' : markdown.render(text, env)),
         miniSearch: { options: { tokenize }, searchOptions: { prefix: matchPrefix, fuzzy: allowTypos } },
       },
     },
