@@ -23,6 +23,7 @@ public final class Contract {
     static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
     static final String OVERDUE = "SELECT coalesce(pg_catalog.min(problem || ' ' || remedy), '') AS warning FROM guard.check_installation() WHERE code = 'notes_overdue'";
     static final String PURGE = "SELECT guard.purge_expired() AS deleted";
+    static final String PURGE_BATCH = "SELECT deleted, pg_catalog.to_json(last) #>> '{}' AS last FROM guard.purge_batch(1000, ?::text::timestamptz, '30 days')";
     static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
     static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
     static final String RENEW = "SELECT * FROM guard.renew_request(?, ?, ?, ?)";
