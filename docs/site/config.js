@@ -11,7 +11,7 @@ import { allowTypos, matchPrefix, tokenize } from './search.js';
 const base = (process.env.PAYONCE_SITE_BASE ?? '').replace(/\/?$/, '/');
 
 // These pages describe earlier behavior, which would hide today's in the search.
-const history = ['CHANGELOG.md', 'docs/earlier-releases.md'];
+const history = ['CHANGELOG.md', 'docs/earlier-releases.md', 'examples/middleware/index.md'];
 
 copyPages('pages');
 cpSync('node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js', 'pages/public/mermaid.js');
@@ -86,8 +86,11 @@ export default defineConfig({
     const page = nameInRepository(relativePath);
     const translation = findTranslation(page);
     frontmatter.isChinese = isChinese(page);
+    if (/^docs\/reference\/(cli|guard)\.md$/.test(page)) frontmatter.pageClass = 'help-texts';
     frontmatter.translation = translation && formatAddress(translation);
   },
+  transformHtml: (html, _file, { pageData }) =>
+    (pageData.frontmatter.isChinese ? html.replace('<html lang="en"', '<html lang="zh-CN"') : html),
   buildEnd: ({ outDir }) => checkFragments(outDir, base),
   themeConfig: {
     ...english,

@@ -5,6 +5,7 @@ import path from 'node:path';
 import { nameOnSite, pages, repository } from './pages.js';
 
 export const source = 'https://github.com/payonce/payonce';
+const files = `${source}/blob/main/`;
 
 /**
  * Returns a link's target on the site. Files that are not pages, such as source code, are shown by GitHub.
@@ -12,12 +13,14 @@ export const source = 'https://github.com/payonce/payonce';
  * @param {string} href
  */
 export function resolveLink(from, href) {
-  if (/^(#|[a-z]+:)/.test(href)) return href;
-  const [file, fragment] = href.split('#');
-  const target = path.posix.join(path.posix.dirname(from), decodeURI(file));
+  // The packages' READMEs have absolute links, because registries show them too.
+  const isAbsolute = href.startsWith(files);
+  if (!isAbsolute && /^(#|[a-z]+:)/.test(href)) return href;
+  const [file, fragment] = href.slice(isAbsolute ? files.length : 0).split('#');
+  const target = path.posix.join(isAbsolute ? '.' : path.posix.dirname(from), decodeURI(file));
   if (!existsSync(path.join(repository, target))) throw new Error(`${from} links to ${href}, which does not exist`);
   const page = [target, path.posix.join(target, 'README.md')].find((name) => pages.includes(name));
-  return (page ? `/${nameOnSite(page)}` : `${source}/blob/main/${target}`) + (fragment ? `#${fragment}` : '');
+  return (page ? `/${nameOnSite(page)}` : files + target) + (fragment ? `#${fragment}` : '');
 }
 
 /**

@@ -11,15 +11,22 @@ function listPages(folder, recursive = false) {
   return names.filter((name) => name.endsWith('.md')).map((name) => path.posix.join(folder, name));
 }
 
-const packages = readdirSync(path.join(repository, 'clients'))
-  .map((name) => `clients/${name}`)
-  .filter((folder) => existsSync(path.join(repository, folder, 'docs')));
+/**
+ * Returns the subfolders that contain the given file or folder.
+ * @param {string} folder
+ * @param {string} entry
+ */
+function listFolders(folder, entry) {
+  return readdirSync(path.join(repository, folder))
+    .map((name) => `${folder}/${name}`)
+    .filter((name) => existsSync(path.join(repository, name, entry)));
+}
 
 /** The site's pages, as paths from the repository's root. */
 export const pages = [
-  ...listPages('.'),
+  ...['.', 'bench', 'clients', 'sql', ...listFolders('examples', 'README.md')].flatMap((folder) => listPages(folder)),
   ...listPages('docs', true),
-  ...packages.flatMap((folder) => [...listPages(folder), ...listPages(`${folder}/docs`)]),
+  ...listFolders('clients', 'docs').flatMap((folder) => [...listPages(folder), ...listPages(`${folder}/docs`)]),
 ].sort();
 
 /** @param {string} file */

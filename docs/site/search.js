@@ -4,7 +4,7 @@
 
 /**
  * An identifier such as out_trade_no stays whole. Chinese has no spaces, so each pair of characters is a term.
- * English words lose their endings, so that "rotate" finds "rotating".
+ * English words lose their endings, so that "rotate" finds "rotating", and "expiry" finds "expires".
  * @param {string} text
  * @param {string} [field] set when a page is indexed, and absent for a query
  * @returns {string[]}
@@ -17,7 +17,7 @@ export function tokenize(text, field) {
       return Array.from({ length: Math.max(1, word.length - 1) }, (_, at) => word.slice(at, at + 2));
     })
     .filter((term) => term && !filler.test(term))
-    .map((term) => term.replace(/^([a-z]{3,}?)(ing|ed|es|e|(?<!s)s)$/, '$1'));
+    .map((term) => term.replace(/^([a-z]{3,}?)(ing|ie[ds]|ed|es|e|(?<![aeou])y|(?<!s)s)$/, '$1'));
 }
 
 /**

@@ -5,13 +5,18 @@ package site_test
 
 import (
 	"context"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -25,12 +30,13 @@ func TestSite(t *testing.T) {
 	build.Env = append(os.Environ(), "PAYONCE_SITE_BASE=/payonce")
 	output, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", output)
+	checkWithoutScripts(t, folder)
 	server := httptest.NewServer(http.StripPrefix("/payonce", http.FileServer(http.Dir(folder))))
 	t.Cleanup(server.Close)
 	site := server.URL + "/payonce/"
 
 	tab := browsertest.New(t, chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
-	require.NoError(t, chromedp.Do(tab))
+	require.NoError(t, chromedp.Listen(tab, func(event any) { reportError(t, event) }))
 	do := func(steps ...chromedp.Action[chromedp.Void]) {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(tab, browsertest.Patience)
@@ -59,9 +65,20 @@ func TestSite(t *testing.T) {
 		}
 	}
 
+	for _, page := range []string{"docs/renewals.html", "docs/renewals.zh-CN.html", "bench/DETAILS.html"} {
+		open(page)
+	}
+	open("docs/reference/cli.html") // at 1,280 pixels
+	await(`[...document.querySelectorAll("pre")].some(pre => pre.innerText.includes("(default "))`)
+	await(`[...document.querySelectorAll("pre")].every(pre => pre.scrollWidth <= pre.clientWidth)`)
+
 	for query, page := range map[string]string{
 		"out_trade_no":                "docs/api.html#finding-a-charge-by-out_trade_no",
 		"outcome_unknown":             "docs/problems.html#outcome_unknown",
+		"latency":                     "docs/benchmarks.html",
+		"key expiry":                  "docs/concepts.html#key-expiry",
+		"GDPR":                        "docs/faq.html",
+		"Redis":                       "docs/faq.html#why-postgresql-and-not-redis",
 		"退款":                          ".zh-CN.html",
 		"How do I rotate an API key?": "docs/rotating-keys.html#rotate-an-api-key",
 	} {
@@ -77,4 +94,53 @@ func TestSite(t *testing.T) {
 	do(chromedp.Click(chromedp.CSS(".VPNavBarMenu a:last-of-type")))
 	await(`document.documentElement.lang == "zh-CN" && document.querySelector("h1").innerText.includes("基本概念")`)
 	await(`document.querySelector(".VPSidebar").innerText.includes("上线清单")`)
+}
+
+// checkWithoutScripts reads every page as a browser without JavaScript gets it.
+func checkWithoutScripts(t *testing.T, folder string) {
+	t.Helper()
+	site, pages := os.DirFS(folder), map[string]string{}
+	require.NoError(t, fs.WalkDir(site, ".", func(name string, _ fs.DirEntry, err error) error {
+		if err != nil || !strings.HasSuffix(name, ".html") || name == "404.html" {
+			return err
+		}
+		content, err := fs.ReadFile(site, name)
+		pages[name] = string(content)
+		return err
+	}))
+	for _, name := range []string{"bench/DETAILS.html", "sql/index.html", "examples/fastapi-shop/index.html"} {
+		require.NotEmpty(t, pages[name], name)
+	}
+	menu, sidebar := regexp.MustCompile(`(?s)VPNavBarMenu .*?</nav>`), regexp.MustCompile(`(?s)VPSidebar".*?</aside>`)
+	onGitHub := regexp.MustCompile(`href="https://github.com/payonce/payonce/blob/main/([^"#]*)\.md`)
+	for name, page := range pages {
+		language, entry, other, foreign := "en", "Going live", ">中文<", "上线清单"
+		if strings.HasSuffix(name, ".zh-CN.html") {
+			language, entry, other, foreign = "zh-CN", foreign, ">English<", entry
+		}
+		require.True(t, strings.Contains(page, `<html lang="`+language+`"`), name)
+		require.Equal(t, 1, strings.Count(menu.FindString(page), other), "%s links the other language once", name)
+		require.Contains(t, sidebar.FindString(page), entry, name)
+		require.NotContains(t, sidebar.FindString(page), foreign, name)
+		for _, link := range onGitHub.FindAllStringSubmatch(page, -1) {
+			target := regexp.MustCompile(`README$`).ReplaceAllString(link[1], "index") + ".html"
+			require.True(t, pages[target] == "", "%s links to GitHub for %s", name, target)
+		}
+	}
+}
+
+// reportError fails the test if the event is an error in Chromium's console.
+func reportError(t *testing.T, event any) {
+	switch event := event.(type) {
+	case *log.EventEntryAdded:
+		if event.Entry.Level == log.EntryLevelError {
+			t.Errorf("Chromium logged %s: %s", event.Entry.URL, event.Entry.Text)
+		}
+	case *runtime.EventConsoleAPICalled:
+		if event.Type == "error" {
+			t.Errorf("a script logged %s", event.Args[0].Value)
+		}
+	case *runtime.EventExceptionThrown:
+		t.Errorf("a script failed: %s %+v", event.ExceptionDetails.Text, event.ExceptionDetails.Exception)
+	}
 }

@@ -7,6 +7,12 @@ import './style.css';
 /** @type {Promise<any> | undefined} */
 let mermaid;
 
+/**
+ * The configuration before any page has changed it. The build renders all pages in one process.
+ * @type {import('vitepress').SiteData | undefined}
+ */
+let configured;
+
 async function drawDiagrams() {
   if (!document.querySelector('.mermaid')) return;
   mermaid ??= new Promise((resolve) => {
@@ -23,7 +29,7 @@ export default {
   // VitePress's own locales would split the search by language, and most pages exist only in English. So both
   // languages share one locale, and an untranslated page keeps the navigation of the page before it.
   enhanceApp({ router, siteData }) {
-    const site = siteData.value;
+    const site = configured ??= siteData.value;
     const { chinese, search } = site.themeConfig;
     const chineseSearch = { ...search, options: { ...search.options, translations: chinese.searchTranslations } };
     let readsChinese = false;
