@@ -25,7 +25,7 @@ func TestAPartialRunReportsOnlyWhatItShows(t *testing.T) {
 	}
 	files, err := renderFiles(r, os.DirFS(".."))
 	require.NoError(t, err)
-	require.Contains(t, files[documentFile], "| proxy | – | – | – | inconclusive (-0.5 to 2.1) |")
+	require.Contains(t, files[documentFile], "| proxy | – | inconclusive (-0.5 to 2.1) |")
 	require.Contains(t, files[detailsFile],
 		"on commit `abc1234` (Xeon, 2 cores, PostgreSQL 15.20, disk flush 90 µs), `--only frameworks`: not measured")
 
@@ -75,7 +75,8 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	require.NoError(t, err)
 	for _, want := range []string{
 		"| Django | – | 1.75 ms (1.65 to 1.85) | – | 1.75 ms (1.65 to 1.85) | 1 / 1 | 2.15 ms (2.05 to 2.25) | – |",
-		"| proxy | 0.75 ms (0.65 to 0.85) | – | 2.75 ms (2.65 to 2.85) | – |",
+		"| proxy | 0.75 | 0.30 | 2.75 | 0.30 | only back to back |",
+		"median is 0.35 ms (0.25 to 0.45) back to back, and 2.35 ms (2.25 to 2.45) paced",
 	} {
 		require.Contains(t, files[documentFile], want)
 	}
@@ -92,8 +93,7 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	require.Contains(t, files[documentFile],
 		"| payment API: the guard's share | 1.15 | – | 3.15 | – | only back to back |")
 	require.Contains(t, files["README.md"], "the guard takes 1.15 to 3.15 ms")
-	require.Contains(t, files["README.md"], "under 2 ms: plain SQL, the proxy, ")
-	require.Contains(t, files["README.md"], " miss it.\n")
+	require.Contains(t, files["README.md"], "under 2 ms: every way to use payonce misses it.\n")
 	require.NotRegexp(t, "meets? it", files["README.md"])
 	require.Equal(t, "Intel Xeon, 2.00GHz", page{}.FormatProcessor("Intel(R) Xeon(R) Processor @ 2.00GHz"))
 	require.Contains(t, files["README.zh-CN.md"], "守卫占 1.15 至 3.15 ms")

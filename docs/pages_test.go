@@ -1,11 +1,13 @@
 package docs_test
 
 import (
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 	"unicode"
@@ -101,13 +103,18 @@ func TestLinksOfTheReleaseArchive(t *testing.T) {
 	require.Greater(t, rewritten, 50)
 }
 
-// The README's first code is an excerpt of its example, which scripts/tutorials-check.sh runs.
-func TestReadmeExcerpt(t *testing.T) {
+func TestReadmeCountsTheFaultsOfTheChaosRuns(t *testing.T) {
 	t.Parallel()
+	runs, err := os.ReadFile("reliability/README.md")
+	require.NoError(t, err)
+	faults := 0
+	for _, count := range regexp.MustCompile(`\d+`).FindAll(regexp.MustCompile(`faults injected.*`).Find(runs), -1) {
+		n, err := strconv.Atoi(string(count))
+		require.NoError(t, err)
+		faults += n
+	}
 	readme, _ := readBothLanguages(t, "README")
-	blocks := regexp.MustCompile("(?s)```python\n(.*?)```").FindAllStringSubmatch(readme, -1)
-	require.Len(t, blocks, 2)
-	require.Subset(t, strings.Split(blocks[1][1], "\n"), strings.Split(blocks[0][1], "\n"))
+	require.Contains(t, readme, fmt.Sprintf("injected %d,%03d faults", faults/1000, faults%1000))
 }
 
 func requireLinks(t *testing.T, all map[string]string) {

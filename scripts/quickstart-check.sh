@@ -76,13 +76,11 @@ await '>4 left<' curl -fsS "$shop"
 await '"state":"shipped"' curl -fsS -b "$work/cookies" "$shop/order"
 
 # The README's shell blocks become 1.command, 2.command and so on. The first is what was done above,
-# and tutorials-check.sh runs the last two, which are the Python example.
+# and `make test` is a step of CI.
 awk -v folder="$work" '
     /^```/ { inside = $0 == "```sh"; n += inside; next }
     inside { print >(folder "/" n ".command") }' README.md
-grep -q '^make run$' "$work/1.command" || fail "the README does not begin with make run"
-commands=("$work"/*.command)
-[ ${#commands[@]} = 5 ] || fail "the README has ${#commands[@]} blocks of commands, and 5 are checked"
+grep -q '^make run ' "$work/1.command" || fail "the README does not begin with make run"
 tr -d '\r' <"$work/run.log" | grep -A 3 '^curl -si' | diff "$work/2.command" - || fail "make run printed another curl line than the README"
 
 run() { { bash "$work/$1.command" 2>/dev/null | tr -d '\r' && echo; } >"$work/$1.printed"; }
@@ -100,7 +98,7 @@ check_requests() {
     cmp <(tail -n 1 "$work/first") <(tail -n 1 "$work/2.printed") || fail "the two bodies differ"
 
     run 3
-    grep -q '^HTTP/1.1 201 Created' "$work/3.printed" || fail "the charge whose answer was lost: $(cat "$work/3.printed")"
+    grep -q '"status":"succeeded"' "$work/3.printed" || fail "the lost response: $(cat "$work/3.printed")"
 
     for _ in $(seq 100); do # wait until the first buyer has paid too
         if [ "$(charges_of order-1)" != 0 ]; then break; fi
@@ -114,6 +112,15 @@ check_requests() {
 }
 
 check_requests
+
+# The second terminal runs every later command, and must print what the README shows. The demo's table has its own test.
+sed '/^<!-- demo -->/,$d' README.md >"$work/examples.md"
+(
+    # shellcheck source=scripts/offline-libraries.sh
+    . scripts/offline-libraries.sh
+    eval "$(grep '^export DATABASE_URL=' "$work/run.log")"
+    scripts/follow-page.sh "$work/examples.md" 2
+) || fail "the README's examples"
 await 'Order "order-1" is paid' cat "$work/run.log" # the shop got the webhook
 bash -ec "$(sed -n '/^make build/p' docs/README.md); payonce version" >/dev/null || fail "the manual's build command"
 make demo >"$work/demo.log" 2>&1 || fail "make demo: $(tail -n 30 "$work/demo.log")"

@@ -184,7 +184,7 @@ func newcomer(t *testing.T, program string) {
 	pay := line("/v1/charges")
 	require.NotContains(t, shell(pay), "Idempotency-Replayed")
 	require.Contains(t, shell(pay), "Idempotency-Replayed: true")
-	require.Contains(t, shell(line("/faults")), "201 Created", "the connection is cut after the money moved, and the provider is asked")
+	require.Contains(t, shell(line("/faults")), `"status":"succeeded"`, "the provider is asked after the cut")
 	shell(program + " reconcile --data-dir '" + dir + "' --database-url '" + databaseURL + "'") // queries the same simulator
 	b := newBrowser(t)
 	b.open(server.URL() + "/console")
@@ -211,8 +211,10 @@ func newcomer(t *testing.T, program string) {
 	require.Contains(t, string(readme), "search for `order-2`")
 	b.fill("#q", "order-2")
 	b.submit("form[role=search] button")
-	for start := time.Now(); !strings.Contains(b.text(".answer"), "Paid ¥10.00 with Alipay"); time.Sleep(100 * time.Millisecond) {
-		require.Less(t, time.Since(start), patience, "the buyer confirms the payment")
+	require.Contains(t, b.text(".answer"), "10.00 with Stripe")
+	require.Contains(t, b.text(".timeline"), "Stripe did not respond")
+	for start := time.Now(); !strings.Contains(b.text(".timeline"), "was notified"); time.Sleep(time.Second / 10) {
+		require.Less(t, time.Since(start), patience, "the shop is notified")
 		b.do(chromedp.Reload())
 	}
 	b.scheme("light")
