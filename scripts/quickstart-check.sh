@@ -115,12 +115,9 @@ check_requests
 
 # The second terminal runs every later command, and must print what the README shows. The demo's table has its own test.
 sed '/^<!-- demo -->/,$d' README.md >"$work/examples.md"
-(
-    # shellcheck source=scripts/offline-libraries.sh
-    . scripts/offline-libraries.sh
-    eval "$(grep '^export DATABASE_URL=' "$work/run.log")"
-    scripts/follow-page.sh "$work/examples.md" 2
-) || fail "the README's examples"
+bash -ec ". scripts/offline-libraries.sh
+    $(grep '^export DATABASE_URL=' "$work/run.log")
+    scripts/follow-page.sh '$work/examples.md' 2" || fail "the README's examples"
 await 'Order "order-1" is paid' cat "$work/run.log" # the shop got the webhook
 bash -ec "$(sed -n '/^make build/p' docs/README.md); payonce version" >/dev/null || fail "the manual's build command"
 make demo >"$work/demo.log" 2>&1 || fail "make demo: $(tail -n 30 "$work/demo.log")"
