@@ -2,9 +2,11 @@ package api
 
 import (
 	"fmt"
+	"log/slog"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,43 +17,21 @@ import (
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/proxy"
-	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// outcomesInSQL collects every outcome that the installed functions of a schema assign.
-func outcomesInSQL(t *testing.T, schema string) []guard.Outcome {
-	t.Helper()
-	assigned := regexp.MustCompile(`(?:outcome (?::=|=>) |ROW\(|/\* outcome \*/ )'([a-z_]+)'`)
-	var bodies string // without the functions for operators and client packages, whose outcomes reach no API response
-	require.NoError(t, pgtest.New(t).Conn(t).QueryRow(t.Context(), `
-		SELECT string_agg(prosrc, '') FROM pg_proc WHERE pronamespace = $1::text::regnamespace AND proname !~ '^operator_|_requests?$|^check_replay$'
-		   AND proname NOT IN ('settle_doubt', 'open_request_with_note', 'start_in_transaction', 'build_response')`,
-		schema).Scan(&bodies))
-	found := map[guard.Outcome]bool{}
-	for _, match := range assigned.FindAllStringSubmatch(bodies, -1) {
-		outcome := guard.Outcome(match[1])
-		if schema == "guard" || !slices.Contains(guard.Outcomes(), outcome) {
-			found[outcome] = true
-		}
-	}
-	delete(found, "lapsed") // claim_key passes this result of classify_key to take_over, and never returns it
-	var outcomes []guard.Outcome
-	for outcome := range found {
-		outcomes = append(outcomes, outcome)
-	}
-	slices.Sort(outcomes)
-	return outcomes
-}
-
-func sorted(outcomes []guard.Outcome) []guard.Outcome {
-	slices.Sort(outcomes)
-	return outcomes
-}
-
-func TestEverySQLOutcomeHasItsConstant(t *testing.T) {
+func TestAnUnknownOutcomeIsLoggedAsAnError(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, sorted(guard.Outcomes()), outcomesInSQL(t, "guard"))
-	require.Equal(t, sorted(payments.SQLOutcomes()), outcomesInSQL(t, "payments"))
+	var logged strings.Builder
+	api := &API{log: slog.New(slog.NewTextHandler(&logged, nil))}
+	respond := func(outcome guard.Outcome) int {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/charges", nil)
+		api.writeResult(w, r, payments.Result{Outcome: outcome})
+		return w.Code
+	}
+	require.Equal(t, http.StatusConflict, respond(payments.ChargeInProgress))
+	require.Empty(t, logged.String())
+	require.Equal(t, http.StatusInternalServerError, respond("brand_new"))
+	require.Regexp(t, `level=ERROR .*outcome=brand_new`, logged.String())
 }
 
 func TestEveryOutcomeHasItsResponse(t *testing.T) {

@@ -77,7 +77,7 @@ func (api *API) postCharge(w http.ResponseWriter, r *http.Request) {
 		api.writeOutOfStock(w, r, request, result)
 		return
 	}
-	writeResult(w, result)
+	api.writeResult(w, r, result)
 }
 
 // readCharge validates the body, before the key is claimed.
@@ -165,11 +165,11 @@ func (api *API) replayOrReject(w http.ResponseWriter, r *http.Request, request g
 		return
 	}
 	api.recordOutcome(httpserver.InfoOf(r.Context()), result.Outcome)
-	writeResult(w, result)
+	api.writeResult(w, r, result)
 }
 
 // writeResult writes the stored response, or the problem that the outcome maps to.
-func writeResult(w http.ResponseWriter, result payments.Result) {
+func (api *API) writeResult(w http.ResponseWriter, r *http.Request, result payments.Result) {
 	switch result.Outcome {
 	case guard.Completed:
 		httpserver.WriteStored(w, result.Response)
@@ -185,6 +185,7 @@ func writeResult(w http.ResponseWriter, result payments.Result) {
 	}
 	kind, ok := problemByOutcome[result.Outcome]
 	if !ok {
+		api.log.ErrorContext(r.Context(), "the database returned an unknown outcome", "outcome", result.Outcome)
 		kind = httpserver.InternalError
 	}
 	p := problem{Problem: kind.Problem()}

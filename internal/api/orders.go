@@ -89,7 +89,7 @@ func (api *API) postOrder(w http.ResponseWriter, r *http.Request) {
 	info := httpserver.InfoOf(r.Context())
 	info.OrderID = order.OrderID
 	api.recordOutcome(info, result.Outcome)
-	writeResult(w, result)
+	api.writeResult(w, r, result)
 }
 
 func (api *API) createOrder(ctx context.Context, order payments.OrderRequest) (payments.Result, error) {
@@ -174,7 +174,7 @@ func (api *API) cancelOrder(w http.ResponseWriter, r *http.Request) {
 	}
 	info.Outcome = string(outcome)
 	if outcome != payments.Closed && outcome != payments.Closing {
-		writeResult(w, payments.Result{Outcome: outcome, RetryAfter: time.Second, Movement: payments.Movement{OrderID: id}})
+		api.writeOrderOutcome(w, r, id, outcome)
 		return
 	}
 	order, err := api.payments.Order(r.Context(), merchant, id)
@@ -209,7 +209,7 @@ func (api *API) refuseOrder(w http.ResponseWriter, r *http.Request) {
 	}
 	info.Outcome = string(outcome)
 	if outcome != payments.Refused {
-		writeResult(w, payments.Result{Outcome: outcome, RetryAfter: time.Second, Movement: payments.Movement{OrderID: id}})
+		api.writeOrderOutcome(w, r, id, outcome)
 		return
 	}
 	order, err := api.payments.Order(r.Context(), merchant, id)
@@ -243,7 +243,7 @@ func (api *API) eraseOrder(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if outcome != payments.Erased {
-		writeResult(w, payments.Result{Outcome: outcome, RetryAfter: time.Second, Movement: payments.Movement{OrderID: id}})
+		api.writeOrderOutcome(w, r, id, outcome)
 		return
 	}
 	order, err := api.payments.Order(r.Context(), merchant, id)
@@ -252,4 +252,10 @@ func (api *API) eraseOrder(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	writeJSON(w, orderBodyOf(order))
+}
+
+// writeOrderOutcome writes the problem for an outcome that left an order unchanged.
+func (api *API) writeOrderOutcome(w http.ResponseWriter, r *http.Request, id string, outcome guard.Outcome) {
+	order := payments.Movement{OrderID: id}
+	api.writeResult(w, r, payments.Result{Outcome: outcome, RetryAfter: time.Second, Movement: order})
 }

@@ -59,7 +59,7 @@ func (api *API) postRefund(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	api.recordOutcome(info, result.Outcome)
-	writeResult(w, result)
+	api.writeResult(w, r, result)
 }
 
 func refundBodyOf(refund payments.Movement) refundBody {

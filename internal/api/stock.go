@@ -120,7 +120,7 @@ func (api *API) changeStock(w http.ResponseWriter, r *http.Request, change payme
 	case result.Outcome == payments.StockOutOfRange:
 		api.writeStockOutOfRange(w, r, change, result)
 	default:
-		writeResult(w, result)
+		api.writeResult(w, r, result)
 	}
 }
 
@@ -129,7 +129,7 @@ func (api *API) changeStock(w http.ResponseWriter, r *http.Request, change payme
 func (api *API) writeStockOutOfRange(w http.ResponseWriter, r *http.Request, change payments.StockChange, result payments.Result) {
 	stock, err := api.payments.GetStock(r.Context(), change.Owner, change.SKU)
 	if err != nil { // send the refusal without the detail
-		writeResult(w, result)
+		api.writeResult(w, r, result)
 		return
 	}
 	httpserver.WriteProblem(w, problem{SKU: stock.SKU, Reserved: &stock.Reserved, Problem: problemByOutcome[result.Outcome].Detail(fmt.Sprintf(
@@ -141,7 +141,7 @@ func (api *API) writeStockOutOfRange(w http.ResponseWriter, r *http.Request, cha
 func (api *API) writeOutOfStock(w http.ResponseWriter, r *http.Request, charge payments.ChargeRequest, result payments.Result) {
 	item, err := api.payments.FindShortItem(r.Context(), charge.Guard.Scope, charge.OrderID)
 	if err != nil || item == nil { // send the refusal without the detail
-		writeResult(w, result)
+		api.writeResult(w, r, result)
 		return
 	}
 	p := unknownSKU(result.Outcome, item.SKU)

@@ -108,9 +108,6 @@ type Result struct {
 	Verdict Verdict
 	// Barred applies only to NotFound. It means that no request that is still in flight can move the money.
 	Barred bool
-	// Underway applies only to InDoubt. It means that the provider is still processing another request for this money,
-	// so a NotFound proves nothing yet.
-	Underway bool
 	// Undelivered applies only to a Pending refund. It means that the money has left the merchant but cannot reach the
 	// buyer. The provider holds it until the merchant names a destination.
 	Undelivered bool

@@ -37,13 +37,8 @@ fi
 cd "$link"
 pwd -P`
 
-// ExtractRelease returns a cached folder with the packages and apps of LockRelease. To build those apps, pass the
+// ExtractCommit returns a cached folder with the packages and apps of a release's commit. To build those apps, pass the
 // folder as Build's root argument.
-func ExtractRelease(ctx context.Context, root string) (string, error) {
-	return ExtractCommit(ctx, root, LockRelease)
-}
-
-// ExtractCommit is ExtractRelease for the commit of any release.
 func ExtractCommit(ctx context.Context, root, commit string) (string, error) {
 	return Run(ctx, root, "sh", "-euc", extractScript, commit)
 }
