@@ -1,8 +1,11 @@
 -- Returns one page of a merchant's orders, newest first.
 --
 -- A filter reads a page from each matching lane (orders.lane), and merges those pages. A merchant has only a few lanes.
--- Processing orders share the lanes of the paid ones, so they are found through their unresolved charges instead.
--- WITH TIES leaves the order IDs to the merge. With them, the planner could choose to sort a whole lane.
+-- Processing orders share the lanes of the paid ones, so they are found through their unresolved charges instead. If
+-- those are many, the page is first looked for among the newest orders.
+--
+-- The inner queries sort by time alone and keep ties, because sorting by ID too could make the planner sort a whole
+-- lane. Only the final merge sorts by ID.
 CREATE OR REPLACE FUNCTION payments.list_orders(
     p_merchant  text,
     p_from      timestamptz DEFAULT NULL,
@@ -22,6 +25,8 @@ SET enable_bitmapscan = off
 SET jit = off
 AS $function$
 DECLARE
+    c_few    CONSTANT int := 100;
+    c_newest CONSTANT int := 2000;
     v_from   timestamptz := coalesce(p_from, '-infinity');
     v_before timestamptz := coalesce(p_before, 'infinity');
     v_lane   text := '';
@@ -37,7 +42,23 @@ BEGIN
              WHERE o.merchant = p_merchant AND o.merchant COLLATE "POSIX" = p_merchant
                AND o.created_at BETWEEN v_from AND v_before AND (o.created_at < v_before OR o.order_id < p_before_id)
              ORDER BY o.created_at DESC FETCH FIRST p_limit ROWS WITH TIES);
-    ELSIF p_status = 'processing' THEN
+    ELSIF p_status = 'processing' AND c_few = (
+        SELECT count(*) FROM (SELECT 1 FROM payments.movements AS m
+                               WHERE m.merchant = p_merchant AND m.due_at BETWEEN '-infinity' AND 'infinity'
+                               LIMIT c_few) AS f)
+    THEN
+        v_found := ARRAY(
+            SELECT to_jsonb(n.*)
+              FROM (SELECT * FROM payments.orders AS o
+                     WHERE o.merchant = p_merchant AND o.merchant COLLATE "POSIX" = p_merchant
+                       AND o.created_at BETWEEN v_from AND v_before
+                       AND (o.created_at < v_before OR o.order_id < p_before_id)
+                     ORDER BY o.created_at DESC FETCH FIRST c_newest ROWS WITH TIES) AS n
+             WHERE n.status = p_status AND n.lane LIKE 'paid %'
+               AND (p_provider IS NULL OR p_provider = ANY (string_to_array(n.lane, ' ')))
+             ORDER BY n.created_at DESC FETCH FIRST p_limit ROWS WITH TIES);
+    END IF;
+    IF p_status = 'processing' AND cardinality(v_found) < p_limit THEN
         v_found := ARRAY(
             SELECT to_jsonb(o.*) FROM payments.orders AS o
              WHERE o.merchant = p_merchant AND o.order_id = ANY (ARRAY(
@@ -72,6 +93,8 @@ BEGIN
     LOOP
         RETURN NEXT payments.build_order_state(p_order => v_order);
     END LOOP;
+    -- Waits for the standby, as guard.claim does.
+    PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> '';
 END;
 $function$;
 

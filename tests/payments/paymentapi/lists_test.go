@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -155,4 +156,42 @@ func TestEventReadersBeside32WritersSeeEveryEvent(t *testing.T) {
 	require.NoError(t, reading.Wait())
 	require.ElementsMatch(t, want, seen[0])
 	require.Equal(t, seen[0], seen[1])
+}
+
+// With many open charges, a page comes from the newest orders if they fill it, and otherwise from those charges.
+func TestProcessingOrdersArePagedAmongManyOpenCharges(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	// Order n is n/3 seconds old, so that pages end within equal times. All but 150 of the orders are closed.
+	h.exec(`INSERT INTO payments.orders
+		       (order_id, merchant, amount, currency, status, open_charge_id, lane, created_at, updated_at)
+		SELECT 'o' || 9999 - n, 'merchant', 1, 'CNY', CASE WHEN is_open THEN 'processing' ELSE 'closed' END,
+		       CASE WHEN is_open THEN 'ch_o' || 9999 - n END,
+		       CASE WHEN is_open THEN 'paid ' ELSE 'closed ' END || (ARRAY['alipay', 'wechat'])[n % 2 + 1],
+		       now() - n / 3 * interval '1 second', now()
+		  FROM generate_series(1, 2400) AS n, LATERAL (SELECT n <= 100 OR n > 2350) AS o (is_open)`)
+	h.exec(`INSERT INTO payments.movements (movement_id, order_id, merchant, idempotency_key, fence, provider, amount,
+		       currency, status, due_at, created_at, updated_at)
+		SELECT 'ch_' || order_id, order_id, merchant, order_id, 1, split_part(lane, ' ', 2), 1, 'CNY', 'pending',
+		       now() + interval '1 day', created_at, created_at
+		  FROM payments.orders WHERE status = 'processing'`)
+	for _, provider := range []string{"", "wechat"} {
+		var want, got []string
+		require.NoError(t, h.owner.QueryRow(t.Context(), `SELECT array_agg(order_id::text ORDER BY order_id DESC)
+			FROM payments.movements WHERE $1 IN ('', provider)`, provider).Scan(&want))
+		query := url.Values{"status": {"processing"}, "limit": {"20"}}
+		if provider != "" {
+			query.Set("provider", provider)
+		}
+		for more := true; more; {
+			page := h.expect(http.StatusOK, h.get("/v1/orders?"+query.Encode()))
+			for _, order := range page.field(t, "orders").([]any) {
+				got = append(got, fmt.Sprint(order.(map[string]any)["order_id"]))
+			}
+			var cursor string
+			cursor, more = page.field(t, "next").(string)
+			query.Set("cursor", cursor)
+		}
+		require.Equal(t, want, got)
+	}
 }
