@@ -40,6 +40,8 @@ type Advice struct {
 	// Portal and PortalName are the URL and name of the provider's portal, if the next step is taken there.
 	Portal     string `json:"portal,omitempty"`
 	PortalName string `json:"-"`
+	// UnknownRemainder means that the case is about the rest of a payment, and that its amount is not known.
+	UnknownRemainder bool `json:"-"`
 	// Due is the deadline, or zero if there is none.
 	Due time.Time `json:"due,omitzero"`
 }
@@ -90,6 +92,13 @@ var cases = map[string]advice{
 			"请在{portal}退回该笔付款[（交易号{trade_no}）]。款项全部退回后，本事项会自动关闭。",
 		},
 	},
+	"second_payment/refunded": describeRefundedExtra(i18n.Text{"Paid twice", "重复付款"}, i18n.Text{
+		"The buyer paid this order a second time[, with {provider}].", "买家对该订单再次付了款[（{provider}）]。",
+	}),
+	"paid_after_close/refunded": describeRefundedExtra(i18n.Text{"Paid after the order closed", "订单关闭后付款"}, i18n.Text{
+		"The buyer paid[ with {provider}] after the order had closed. The order does not count as paid.",
+		"买家在订单关闭后付了款[（{provider}）]，该笔款项未计入订单。",
+	}),
 	"oversold": {
 		i18n.Text{"Paid, but sold out", "已付款但缺货"},
 		i18n.Text{
@@ -217,8 +226,8 @@ var cases = map[string]advice{
 			"买家已付款[{amount}]，但{provider}显示该笔款项已被部分或全部退回。",
 		},
 		i18n.Text{
-			"Do not deliver yet. Look up the payment[ {trade_no}] in {portal}, and deliver only what is still paid for.\nClose this case.",
-			"请暂缓发货。请在{portal}查询该笔付款[（交易号{trade_no}）]，仅对未退款的部分发货。\n关闭本事项。",
+			"Do not deliver yet. Look up the payment[ {trade_no}] in {portal}.\nClose this case.",
+			"请暂缓发货。请在{portal}查询该笔付款[（交易号{trade_no}）]。\n关闭本事项。",
 		},
 	},
 	"unverified_payment": {
@@ -527,7 +536,7 @@ func textOf(c Case, action Action) advice {
 		return cases["/lines"]
 	case action == Contest:
 		return cases["dispute/refunded"]
-	case c.Kind == "paid_after_close" && c.fact("trade_no") != "":
+	case c.Kind == "paid_after_close" && c.fact("trade_no") != "" && c.fact("cause") == "":
 		return cases["paid_after_close/apart"]
 	case c.Kind == "refund_failed" && (action == CheckRepayment || c.fact("manual") != ""):
 		return cases["refund_failed/repayment"]
@@ -555,6 +564,9 @@ func Describe(locale i18n.Locale, c Case) Advice {
 		"trade_no": c.fact("trade_no"), "amount": formatAmount(locale, c, "amount"), "known": formatAmount(locale, c, "known"), "refunded": formatAmount(locale, c, "refunded"),
 		"reason": explainDispute(locale, c.fact("reason")), "why": ExplainRefundFailure(locale, c.fact("provider"), c.failureCode(), ""),
 	}
+	if c.hasUnknownRemainder() {
+		facts["amount"], facts["unknown_remainder"] = "", remainderIsUnknown[locale.Language]
+	}
 	facts["excess"] = formatAmount(locale, c, "excess")
 	facts["fee"], facts["agreed_fee"] = formatFee(c, "fee"), formatFee(c, "agreed_fee")
 	facts["amount_or_money"] = either(facts["amount"], i18n.Text{"the money", "款项"}[locale.Language])
@@ -574,7 +586,7 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	c.State.addFacts(locale, c, facts)
 	result := Advice{
 		Action: action, Title: locale.Format(text.title, facts), Happened: locale.Sentence(text.happened, facts),
-		Due: due,
+		Due: due, UnknownRemainder: c.hasUnknownRemainder(),
 	}
 	result.ToDo, result.Steps = formatSteps(locale, text.todo, facts)
 	if strings.Contains(text.todo[i18n.English], "{portal}") {

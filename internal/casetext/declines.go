@@ -75,6 +75,10 @@ var refundFailures = map[psp.RefundFailure]i18n.Text{
 	psp.RefundDisputed:           {"The buyer disputes this payment, so it cannot be refunded. Respond to the dispute instead.", "买家已对该笔付款提出拒付，无法退款，请处理拒付。"},
 	psp.RefundNotAllowed:         {"The provider does not allow a refund of this payment.", "支付渠道不允许对该笔付款退款。"},
 	psp.RefundRejectedByOperator: {"Somebody looked it up at the provider and recorded that it was refused.", "经人工在支付渠道核实，退款已被拒绝。"},
+	psp.RefundConverted: {
+		"The provider converted this payment to another currency, so payonce cannot refund it.",
+		"支付渠道已将该笔付款换算为其他币种，系统无法退款。",
+	},
 }
 
 // disputeReasons translates a dispute's reason code into the complaint that the buyer made to the bank.

@@ -31,6 +31,8 @@ type State struct {
 	// AfterLoss means that the database may have lost commits that recorded a repayment to the buyer, or the
 	// resolution of this case.
 	AfterLoss bool `json:"after_loss,omitempty"`
+	// UnknownRemainder means that the provider has reported a refund of a held or refused order without its amount.
+	UnknownRemainder bool `json:"unknown_remainder,omitempty"`
 	// Earlier is set only for a held order.
 	Earlier []EarlierCase `json:"earlier,omitempty"`
 }

@@ -25,6 +25,14 @@ var caseTexts = map[string]i18n.Text{
 	"extra_confirm_title":         {"Refund the extra payment of %s?", "确认退回多付的 %s？"},
 	"extra_confirm":               {"%s sends this payment back to the buyer. The order does not change.", "%s将把这笔款项退还给买家，订单不受影响。"},
 	"event.operator_refund_extra": {"Refund of the extra payment requested by an operator", "人工退回多付的款项"},
+	"warn_awaited_refund": {
+		"Do not use this form for the extra payment of %s: we keep sending its refund. The form counts against the " +
+			"order's own payment, so the buyer would get both back.",
+		"请勿用此表单处理多付的 %s：系统会持续重试该退款。此表单针对订单本身的付款，两者都完成会把两笔款项都退给买家。",
+	},
+	"open.refund_awaited": {
+		"%[2]s has not accepted the refund of %[1]s yet. We keep sending it.", "%[2]s尚未受理退款 %[1]s，系统会持续重试。",
+	},
 	"refund_warn_extra": {
 		"This form refunds the order's own payment, made with %s, not the extra one. To return the extra payment, follow its case instead. Doing both gives the buyer both payments back.",
 		"此表单退回的是订单本身的付款（%s），不是多付的那一笔。如需退回多付的款项，请按对应事项处理；两者都操作会把两笔款项都退给买家。",

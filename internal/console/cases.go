@@ -29,7 +29,9 @@ type caseCard struct {
 	RefundsExtra bool
 	// Delivers means that the case is a held order's, and that nothing else prevents the delivery.
 	Delivers bool
-	Token    string
+	// Keeps names the texts of the form that closes a held order's case. It is empty for other cases.
+	Keeps string
+	Token string
 }
 
 // advisesRefund reports whether a case advises refunding the payment that paid the order. Only that payment can be
@@ -51,6 +53,12 @@ func (v *visit) card(one operator.Case) caseCard {
 	card.RefundsExtra = card.Acts && v.Refund != nil && extra == casetext.ExtraRefundable
 	card.Refunds = card.Acts && advisesRefund(one, card.Action) && v.Refund != nil && one.Known
 	card.Delivers = card.Acts && card.Action == casetext.DecideHold
+	if one.Kind == operator.KindHeld {
+		card.Keeps = "keep"
+		if card.UnknownRemainder {
+			card.Keeps = "keep_unknown"
+		}
+	}
 	card.Urgent = card.Acts && !card.Due.IsZero() && time.Until(card.Due) < urgentWithin
 	return card
 }

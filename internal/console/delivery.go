@@ -84,11 +84,20 @@ var deliveryTexts = map[string]i18n.Text{
 		"订单将变为可发货，系统会通知店铺发货。剩余款项归您所有。",
 	},
 	"deliver_left": {"Left of the payment", "剩余款项"},
-	"deliver":      {"Deliver the order", "放行订单"},
+	"deliver_unknown": {
+		"Not known, and possibly nothing. Look the payment up at the provider.", "未知，可能已全部退回。请到支付渠道查询该笔付款。",
+	},
+	"deliver": {"Deliver the order", "放行订单"},
 
 	"keep_open": {"Keep the money…", "保留款项…"},
 	"keep_why":  {"Why is the order neither delivered nor refunded? It stays on record.", "为何既不发货也不退款？原因将永久保存。"},
 	"keep":      {"Keep the money", "保留款项"},
+
+	"keep_unknown_open": {"Close: kept or already returned…", "关闭：保留款项或已退回…"},
+	"keep_unknown_why": {
+		"Do you keep the rest, or has all the money gone back? It stays on record.", "是保留剩余款项，还是款项已全部退回？原因将永久保存。",
+	},
+	"keep_unknown": {"Close the case", "关闭事项"},
 
 	"refuse_open":  {"Refuse the order…", "拒绝订单…"},
 	"refuse_title": {"Refuse order %s?", "确认拒绝订单 %s？"},

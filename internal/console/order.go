@@ -187,6 +187,9 @@ func (v *visit) openWork(order operator.Order) []openWork {
 			}
 		case "in_doubt", "processing":
 			name += "_in_doubt"
+			if m.AwaitsAcceptance() {
+				name = "open.refund_awaited"
+			}
 		default:
 			continue
 		}

@@ -75,10 +75,13 @@ func (c *Console) refundExtra(v *visit) error {
 	return nil
 }
 
-// warnOfCases returns the refund form's warnings about the order's open cases. The form refunds the payment that the
-// order accepted, but a case may need something else, such as the refund of an extra payment.
+// warnOfCases returns the refund form's warnings about the order's open cases and automatic refunds. The form refunds
+// the payment that the order accepted, but the buyer may be owed something else, such as an extra payment.
 func (v *visit) warnOfCases(order operator.Order) []string {
 	var warnings []string
+	if awaited := order.SumAwaitedRefunds(); awaited > 0 {
+		warnings = append(warnings, v.text("warn_awaited_refund", v.locale().Money(awaited, order.Currency)))
+	}
 	for _, one := range order.Cases {
 		if one.ResolvedAt != nil {
 			continue

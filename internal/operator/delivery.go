@@ -5,17 +5,13 @@ import (
 	"fmt"
 )
 
-// StateOwed selects the orders whose buyers are owed a refund: refused orders that are not refunded yet, and orders
-// with an open refund_failed case.
-const StateOwed = "owed"
-
-// KindHeld is the kind of a held order's case. Resolving it means that the merchant keeps the money.
+// KindHeld is the kind of a held order's case. Resolving it means that the merchant keeps what is left.
 const KindHeld = "order_held"
 
 // Hold describes a held order that an operator can deliver now. Its case order_held may be open or resolved.
 type Hold struct {
 	CaseID int64 `json:"case_id"`
-	// Amount is what is left of the payment.
+	// Amount is what is left of the payment, if Order.KnowsRemainder. Otherwise it is an upper limit.
 	Amount int64 `json:"amount"`
 }
 

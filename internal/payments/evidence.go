@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -53,6 +54,7 @@ type evidence struct {
 	RefundTradeNo  text            `json:"refund_trade_no,omitempty"`
 	RefundAmount   int64           `json:"refund_amount,omitempty"`
 	Undelivered    bool            `json:"undelivered,omitempty"`
+	Final          bool            `json:"final,omitempty"` // record_evidence documents it; the SQL type lacks it.
 	DisputeID      text            `json:"dispute_id,omitempty"`
 	DisputeAmount  int64           `json:"dispute_amount,omitempty"`
 	Reinstated     int64           `json:"reinstated,omitempty"`
@@ -162,6 +164,8 @@ func (r report) evidence(m Movement) *evidence {
 	}
 	if m.Kind == Refund {
 		e.Kind, e.RefundTradeNo, e.RefundAmount = Refund, text(r.TradeNo), r.Paid.Amount
+		reason, isFinal := providers.Describe(m.Provider).FinalRefundFailure(r.Code)
+		e.Final = e.Result == "declined" && isFinal && !reason.MayBeRepaid()
 		return e
 	}
 	e.Unused = r.MerchantFault && !e.Spent && m.Number != m.ID

@@ -36,6 +36,16 @@ var BacklogMetrics = metrics.Reading{
 	},
 }
 
+// ExtraPaymentMetrics counts the automatic refunds that are late. It is optional and apart from BacklogMetrics, because
+// the database may have the functions of the previous release.
+var ExtraPaymentMetrics = metrics.Reading{
+	Name: "extra_payments", Optional: true,
+	SQL: `SELECT (payments.count_late_extra_payments()).refunds::double precision`,
+	Gauges: []metrics.Gauge{
+		{Name: "extra_payments_unrefunded", Help: "Extra payments whose refund is not accepted after an hour."},
+	},
+}
+
 const (
 	dueHelp = "Charges or refunds that are past the time of their next status query."
 	lagHelp = "Time since the oldest of them was due."

@@ -68,7 +68,7 @@ const (
 	LeftInDoubt guard.Outcome = "left_in_doubt"
 )
 
-// SQLOutcomes lists every outcome of schema payments that is not the guard's.
+// SQLOutcomes lists the outcomes that starting or finishing an order, charge or refund adds to those of the guard.
 func SQLOutcomes() []guard.Outcome {
 	return []guard.Outcome{
 		OrderTaken, OrderMismatch, OrderPaid, OrderClosed, OutOfStock, ChargeInProgress,
@@ -114,7 +114,7 @@ func New(pool *pgxpool.Pool, providers []psp.Provider, config Config, log *slog.
 	if config.OnEvent == nil {
 		config.OnEvent = func() {}
 	}
-	measured := metrics.New(pool, log, guard.KeyMetrics, BacklogMetrics)
+	measured := metrics.New(pool, log, guard.KeyMetrics, BacklogMetrics, ExtraPaymentMetrics)
 	halted, halt := context.WithCancel(context.Background())
 	s := &Service{
 		db: postgres.SanitizingDB{DB: postgres.NewBounded(pool, busyWait)}, settling: postgres.SanitizingDB{DB: postgres.NewBounded(pool, settleTime)},

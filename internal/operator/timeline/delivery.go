@@ -47,8 +47,8 @@ var (
 			"请等待退款结果，不要通过其他方式向买家退款。",
 		},
 		"kept": {
-			"The order is not deliverable, and the rest of its payment is not refunded. {actor} decided that.",
-			"该订单不可发货，剩余款项也未退回。这是{actor}的决定。",
+			"The order is not deliverable, and whatever is left of its payment is not refunded. {actor} decided that.",
+			"该订单不可发货，如有剩余款项也不退回。这是{actor}的决定。",
 		},
 		"held": {
 			"The order is neither deliverable nor refunded, and has no case yet. Run “payonce migrate” to open it.",

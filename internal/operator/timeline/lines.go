@@ -58,6 +58,12 @@ var events = map[string]eventText{
 	"refund_released":        {i18n.Text{"The refund was not made. It can be tried again.", "退款未执行，可以重新发起。"}, Calm},
 	"refund_released/asked":  {i18n.Text{"We asked; the refund had not been made. It can be tried again.", "经查询，退款未执行，可以重新发起。"}, Calm},
 
+	"refund_unaccepted": {
+		i18n.Text{
+			"{provider} has not accepted the refund of {amount}[ ({code})]. We keep sending it.",
+			"{provider}尚未受理退款{amount}[（{code}）]，系统会持续重试。",
+		}, Waiting,
+	},
 	"payment_goes_back":       {i18n.Text{"The order could not take this payment: {amount} is being refunded.", "订单无法接受该笔付款，{amount}将自动退还给买家。"}, Waiting},
 	"second_payment_refunded": {i18n.Text{"The second payment was refunded.", "重复付款已退还给买家。"}, Good},
 	"dispute_opened":          {i18n.Text{"The buyer disputed the payment, and the bank took {amount} back.", "买家拒付，银行划回{amount}。"}, Bad},
@@ -100,6 +106,9 @@ func Lines(v i18n.Locale, order operator.Order) []Line {
 			case "unanswered", "in_doubt", "taken_over":
 				if code := event.Detail["code"]; code != nil && code != "unanswered" && code != "interrupted" { // payonce sets these two codes itself
 					name += "/code"
+					if refund, _ := t.movement(event.Subject); what == "in_doubt" && refund.Origin == "automatic" {
+						name = "refund_unaccepted"
+					}
 				}
 				asked[event.Subject] = true
 			default:

@@ -61,7 +61,6 @@ var (
 	comesBack  = i18n.Text{" A refund of {amount} is not complete yet.", "另有{amount}的退款尚未完成。"}
 	isDisputed = i18n.Text{" The buyer disputes it, and the bank took {amount} back.", "买家已拒付，银行划回{amount}。"}
 	wasLost    = i18n.Text{" The buyer disputed it and won: {amount} is gone.", "买家拒付成功，{amount}已无法收回。"}
-	paidAgain  = i18n.Text{" The buyer also paid {amount} with {provider}, which this order did not need.", "买家另外通过{provider}支付了{amount}，属于多付款项。"}
 )
 
 // These texts tell the operator what to do next about an order. A case has its own advice.
@@ -124,13 +123,7 @@ func Summarize(v i18n.Locale, order operator.Order) Line {
 			summary.Text += t.Format(comesBack, i18n.Facts{"amount": t.Money(underway, order.Currency)})
 		}
 	}
-	for _, charge := range order.Charges {
-		back, underway := t.refunded(charge.ChargeID)
-		if charge.Status == "succeeded" && charge.ChargeID != orEmpty(order.PaidChargeID) && back+underway < charge.Amount {
-			summary.Text += t.Format(paidAgain, t.facts(charge))
-			summary.Mood = Bad
-		}
-	}
+	summary = t.addExtraPayments(summary)
 	if text, amount := t.disputed(); amount > 0 {
 		summary.Text += t.Format(text, i18n.Facts{"amount": t.Money(amount, order.Currency)})
 		summary.Mood = Bad
@@ -153,7 +146,7 @@ func Next(v i18n.Locale, order operator.Order) string {
 	case order.NextStep == "none" && isRefundImpossible(order):
 		todo = doRepay
 	}
-	return v.Format(todo, facts)
+	return describer{v, order}.formatNext(todo, facts)
 }
 
 // isRefundImpossible reports whether the provider has permanently refused the order's latest refund, so that the buyer

@@ -47,12 +47,14 @@ const (
 	RefundDisputed
 	RefundNotAllowed
 	RefundRejectedByOperator
+	RefundConverted
 )
 
 // finalRefundFailures are the failures that neither waiting nor any action of the merchant
 // can fix.
 var finalRefundFailures = []RefundFailure{
 	RefundExpiredCard, RefundLostCard, RefundTooLate, RefundAlreadyMade, RefundTooLarge, RefundFullOnly, RefundDisputed,
+	RefundConverted,
 }
 
 // MayBeRepaid reports whether the failure suggests that the buyer already has the money back, through an earlier

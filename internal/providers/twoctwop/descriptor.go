@@ -53,8 +53,8 @@ var Descriptor = psp.Descriptor{
 		psp.RefundTooLarge:            {"30", "40", "47"},
 		psp.RefundFullOnly:            {"43"},
 		psp.RefundNotAllowed:          {"12", "21", "41", "44"},
+		psp.RefundConverted:           {codeConverted},
 	},
-	FinalRefundCodes:    []string{codeConverted},
 	SilentPortalRefunds: true,
 }
 

@@ -69,7 +69,7 @@ func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRe
 	case payment.CurrencyCode != "" && payment.CurrencyCode != request.Money.Currency:
 		return &psp.Result{
 			Verdict: psp.Terminal, Code: codeConverted,
-			Message: "2C2P converted this payment to " + payment.CurrencyCode + "; refund it in the merchant portal",
+			Message: "2C2P converted this payment to " + payment.CurrencyCode + ", so payonce cannot refund it",
 		}
 	}
 	return nil

@@ -2,11 +2,13 @@ package metrics
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -19,7 +21,8 @@ type Reading struct {
 	Name   string
 	SQL    string
 	Gauges []Gauge
-	// Optional means that the gauges are left out, without a failure, if the role may not run the query.
+	// Optional means that the gauges are left out, without a failure, if the role may not run the query, or a
+	// function that it calls does not exist.
 	Optional bool
 }
 
@@ -105,7 +108,7 @@ func (r *reader) Collect(metrics chan<- prometheus.Metric) {
 			continue
 		}
 		if values == nil {
-			continue // the first reading is still running, or an optional one is denied
+			continue // the first reading is still running, or an optional one is unavailable
 		}
 		gauge(r.success, 1, one.reading.Name)
 		gauge(r.age, time.Since(at).Seconds(), one.reading.Name)
@@ -180,6 +183,11 @@ func (c *cached) read(done chan struct{}) {
 	c.values, c.at, c.took, c.failed = values, time.Now(), time.Since(start), err != nil
 }
 
+func isUndefinedFunction(err error) bool {
+	reported, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && reported.Code == "42883"
+}
+
 func (c *cached) ask() ([]float64, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
 	defer cancel()
@@ -189,7 +197,7 @@ func (c *cached) ask() ([]float64, error) {
 		targets[i] = &columns[i]
 	}
 	err := c.pool.QueryRow(ctx, c.reading.SQL).Scan(targets...)
-	if c.reading.Optional && postgres.IsDenied(err) {
+	if c.reading.Optional && (postgres.IsDenied(err) || isUndefinedFunction(err)) {
 		return nil, nil
 	}
 	if err != nil {

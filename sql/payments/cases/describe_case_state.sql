@@ -93,6 +93,8 @@ BEGIN
     THEN
         v_extra := CASE
             WHEN v_underway THEN 'underway'
+            -- The provider has reported a refund that payonce has no record of.
+            WHEN v_case.detail ->> 'cause' = 'refunded' THEN 'at_provider'
             -- The operator must refund at the provider if payonce cannot do so safely. As in handle_excess_payment,
             -- that includes a charge that has no reference, or lacks the mark that proves it is ours. A charge from an
             -- early version (legacy) is unsafe because it may already have an automatic refund under another
@@ -108,6 +110,11 @@ BEGIN
         -- a refund, because the buyer did not get the money.
         'refunded', v_sums.refunded - CASE WHEN v_failed.status = 'succeeded' THEN v_failed.amount::bigint ELSE 0 END,
         'disputed', v_sums.disputed, 'lost', v_sums.lost, 'later', v_later + v_sums.unrecorded, 'later_refunds', v_later_ids, 'failure_code', v_code);
+    IF v_case.kind IN ('order_held', 'refusal_blocked') THEN
+        PERFORM 1 FROM payments.cases AS c
+          WHERE c.merchant = p_merchant AND c.order_id = v_case.order_id AND (c.kind = 'refunded_at_provider') IS TRUE;
+        v_state := v_state || jsonb_build_object('unknown_remainder', FOUND);
+    END IF;
     IF v_case.kind = 'order_held' THEN
         SELECT v_state || jsonb_build_object('earlier', jsonb_agg(
                    jsonb_build_object('kind', c.kind, 'resolved_by', c.resolved_by, 'reason', c.reason)
@@ -127,4 +134,5 @@ COMMENT ON FUNCTION payments.describe_case_state(text, bigint) IS
 or at_provider if payonce cannot refund it safely. "retrying" is true while a retry of the case''s failed refund has no result. "later" is
 the amount of the "later_refunds", which may have replaced that refund. "manual": only an operator''s record, now reversed,
 says that it was owed. "failure_code" is that of its latest attempt at the provider. "action" is the result of decide_case_action.
-"earlier" lists the resolved cases of a held order.';
+"earlier" lists the resolved cases of a held order. "unknown_remainder": the provider has reported a refund of a held or
+refused order without its amount.';

@@ -27,6 +27,9 @@ BEGIN
         v_row := payments.apply_evidence(
             p_merchant => p_merchant, p_movement_id => p_movement_id, p_fence => p_fence, p_auto_refund => p_auto_refund,
             p_evidence => jsonb_populate_record(NULL::payments.evidence, '{"source": "response"}' || p_evidence));
+        IF p_evidence ? 'final' AND v_row.failure_code = p_evidence ->> 'code' THEN
+            PERFORM payments.review_final_rejection(p_merchant => p_merchant, p_movement_id => p_movement_id);
+        END IF;
     ELSE
         RAISE EXCEPTION 'p_evidence has no known result' USING ERRCODE = 'IK101';
     END IF;
@@ -36,4 +39,5 @@ $function$;
 
 COMMENT ON FUNCTION payments.record_evidence(text, text, text, jsonb, bigint, boolean) IS
 'Applies p_evidence (fields of payments.evidence) and returns the attempt as it then is, in movement. p_fence: the attempt''s fence, for
-a caller that got it from claim_due_movement. p_auto_refund as in finish_attempt.';
+a caller that got it from claim_due_movement. p_auto_refund as in finish_attempt.
+p_evidence may also have the key "final", if no retry can overcome the rejection of a refund.';

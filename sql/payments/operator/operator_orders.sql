@@ -58,10 +58,7 @@ BEGIN
         SELECT format('o.order_id = ANY (%L::text[]) AND o.merchant || chr(1) || o.order_id = ANY (%L::text[])',
                       array_agg(d.order_id), array_agg(d.merchant || chr(1) || d.order_id))
           INTO v_where
-          FROM (SELECT r.merchant, r.order_id FROM payments.refusals AS r WHERE r.owed IS NOT FALSE
-                UNION ALL
-                SELECT c.merchant, c.order_id FROM payments.cases AS c
-                 WHERE c.resolved_at IS NULL AND c.kind = 'refund_failed') AS d;
+          FROM payments.list_owed_orders() AS d;
     END IF;
     v_where := CASE
         WHEN v_where IS NOT NULL THEN v_where
@@ -127,5 +124,5 @@ COMMENT ON FUNCTION payments.operator_orders(text, text, text, timestamptz, time
 'For operators: at most p_limit orders (1 to 1000) as "rows", the newest first, of one merchant, status and provider and created from
 p_from until before p_until; null means no filter. "next" is p_after for the page that follows, null on the last one: a page of what
 is rare may have few rows or none, and others follow. p_amounts maps a currency to a range of minor units, such as "[100,200]";
-the empty key is for all other currencies. p_status may also be disputed, or owed: the order is refused and not
-refunded yet, or has an open refund_failed case. Raises IK014 for a limit out of range.';
+the empty key is for all other currencies. p_status may also be disputed, or owed (see list_owed_orders).
+Raises IK014 for a limit out of range.';

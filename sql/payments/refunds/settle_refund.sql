@@ -62,11 +62,12 @@ BEGIN
        AND m.superseded = (m.movement_id = v_current.movement_id);
 
     -- Some open cases advise the operator to refund the payment. Store the refunded total in them, so that the
-    -- operator sees how much has already gone back.
+    -- operator sees how much has already gone back. The total replaces the note of apply_charge_effects that an
+    -- unknown amount was refunded.
     UPDATE payments.cases AS c
-       SET detail = c.detail || jsonb_build_object('refunded', v_total)
+       SET detail = (c.detail - 'cause') || jsonb_build_object('refunded', v_total)
      WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id AND c.resolved_at IS NULL
-       AND (v_total > 0 OR c.detail ? 'refunded')
+       AND (v_total > 0 OR c.detail ?| '{refunded,cause}')
        AND (c.kind = ANY (c_warnings) OR c.kind = ANY (c_extra) AND p_refund.of_id IS DISTINCT FROM v_order.paid_charge_id);
 
     IF p_refund.status <> 'failed' THEN

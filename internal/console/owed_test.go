@@ -1,0 +1,76 @@
+package console_test
+
+import (
+	"net/http"
+	"net/url"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+func (h *harness) askAboutCharge(v *visitor) answered {
+	h.t.Helper()
+	id := h.one(`SELECT movement_id FROM payments.movements WHERE kind = 'charge'`)
+	return v.submit(v.get("/console/order?id=order-1"), "/console/ask", url.Values{"charge": {id}})
+}
+
+func (h *harness) showWeChatCode() {
+	h.t.Helper()
+	h.simulator.SetBuyer(pspsim.BuyerWaits)
+	require.Equal(h.t, http.StatusCreated, h.post("/v1/charges", "code",
+		`{"order_id":"order-1","provider":"wechat","amount":1050,"currency":"CNY","subject":"Tea"}`))
+}
+
+func TestFormsWarnWhileAnExtraPaymentAwaitsItsRefund(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	h.payTwice(ann)
+	require.NoError(t, h.simulator.Arm(pspsim.Fault{Provider: "2c2p", Op: "refund", Fault: "decline", Code: "46"}))
+	ann.submit(ann.get("/console"+h.extraRefundPath()), "/console/refund-extra", nil)
+
+	const warning = "Do not use this form for the extra payment of ¥10.50"
+	order := ann.get("/console/order?id=order-1")
+	require.Regexp(t, `(?s)2C2P has not accepted the refund of ¥10\.50 yet.*Do not repay the buyer.*`+
+		warning+`.*Record a repayment.*`+warning, order.text())
+	require.NotContains(t, order.text(), "Nobody knows")
+	require.Contains(t, ann.fill(order, "1").text(), warning)
+	repayment := url.Values{"amount": {"10.50"}, "reference": {"T1"}, "reason": {"paid twice"}}
+	confirmation := ann.submit(order, "/console/repayment", repayment)
+	require.Equal(t, "Record a repayment of ¥10.50?", confirmation.title())
+	require.Contains(t, confirmation.text(), warning)
+	require.Contains(t, ann.get("/console/orders?state=owed").text(), "order-1")
+	require.Contains(t, ann.get("/console/order?id=order-1&lang=zh").text(), "请勿用此表单处理多付的 ¥10.50")
+}
+
+func TestUnpaidOrderShowsThatItsBuyerIsOwed(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	h.showWeChatCode()
+	require.Less(t, h.post("/v1/orders/order-1/refuse", "", ""), http.StatusMultipleChoices)
+	require.NoError(t, h.simulator.Act("wechat", "order-1", "pay"))
+	page := h.askAboutCharge(ann).text()
+	require.Contains(t, page, "The buyer is owed ¥10.50.")
+	require.Contains(t, page, "Do not repay the buyer in another way")
+	require.NotContains(t, page, "Not paid")
+}
+
+func TestHeldOrderShowsNoRemainderThatIsUnknown(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	h.showWeChatCode()
+	require.NoError(t, h.simulator.Act("wechat", "order-1", "pay"))
+	require.NoError(t, h.simulator.RefundInWalletDashboard("wechat", "order-1", 1050))
+	page := ann.submit(h.askAboutCharge(ann), "/console/case", url.Values{"reason": {"looked it up"}})
+	require.Contains(t, page.text(), "Close: kept or already returned…")
+	require.NotContains(t, page.text(), "you still have")
+
+	confirmation := ann.get("/console/deliver?order=order-1")
+	require.Regexp(t, `Left of the payment\s*Not known`, confirmation.text())
+	delivered := ann.submit(confirmation, "/console/deliver", url.Values{"reason": {"the buyer paid in cash"}})
+	require.Contains(t, delivered.text(), "The order is released")
+}
