@@ -52,6 +52,10 @@ func TestReleasedMigrationsAreFrozen(t *testing.T) {
 		"030_refusals.sql":                     "ad6d97dca8d0ccfe",
 		"031_references.sql":                   "7184969e44c06bc1",
 		"032_guard_released_keys.sql":          "a5cb760c3d22725c",
+		"033_guard_upgrades.sql":               "995b65433f6d73f0",
+		"034_held_orders.sql":                  "8a185e687fd00b7e",
+		"035_undelivered_events.sql":           "504bf2d139c48172",
+		"036_order_lanes.sql":                  "9fd59d9b5829b45a",
 	}
 	require.Len(t, frozen, upgrade.Releases[len(upgrade.Releases)-1].Schema)
 	for name, sum := range frozen {

@@ -124,16 +124,34 @@ var columnsSince32 = map[string]string{
 	"payments.dispute_checks WHERE completed_at IS NOT NULL":               "account, provider, completed_at",
 }
 
+// columnsSince36 is like columnsSince18, for dumps of schema 36 or later.
+var columnsSince36 = map[string]string{
+	"guard.upgrades WHERE from_version = 17":                                "from_version, upgraded_at",
+	"guard.idempotency_keys WHERE key = '5,5' AND completed_at IS NOT NULL": "key, request_hash, expires_at",
+	"guard.idempotency_keys WHERE key = '6,6' AND completed_at IS NULL":     "key, request_hash, lease_until",
+	"payments.movements WHERE paid_at IS NOT NULL":                          "movement_id, paid_at",
+	"payments.cases WHERE kind = 'order_held' AND resolved_at IS NULL":      "case_id, order_id, detail",
+	"payments.cases WHERE kind = 'order_held' AND resolved_at IS NOT NULL":  "case_id, order_id, detail, reason",
+	"payments.cases WHERE stops_delivery":                                   "case_id",
+	"payments.refusals WHERE owed":                                          "order_id, due_at",
+	"payments.orders WHERE uneventful":                                      "order_id, lane",
+	"payments.orders WHERE NOT uneventful":                                  "order_id, lane",
+}
+
 // listKeptColumns returns the entries of the columnsSince maps that apply to a release.
 func listKeptColumns(release Release) map[string]string {
 	kept := map[string]string{}
 	since := map[int]map[string]string{
 		18: columnsSince18, 26: columnsSince26, 27: columnsSince27, 29: columnsSince29, 32: columnsSince32,
+		36: columnsSince36,
 	}
 	for schema, columns := range since {
 		if release.Schema >= schema {
 			maps.Copy(kept, columns)
 		}
+	}
+	if release.Schema > 32 { // Only 0.8.0 gave a charge's reference to another.
+		delete(kept, "payments.movements WHERE unused AND number = movement_id")
 	}
 	return kept
 }
@@ -256,14 +274,15 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 	skipLostRefundWait(t, conn)
 	requireEveryState(t, release, conn)
 	contents, waiting := readContents(t, release, conn), queryStrings(t, conn, waitingWebhooksSQL)
-	openCases := queryStrings(t, conn, "SELECT kind FROM payments.cases WHERE resolved_at IS NULL")
+	const listOpenCases = "SELECT kind FROM payments.cases WHERE resolved_at IS NULL AND "
+	openCases := queryStrings(t, conn, listOpenCases+"kind <> 'order_held'")
 
 	dir := folder(t)
 	program, err := testenv.Build(t.Context(), dir)
 	require.NoError(t, err)
 	runCommand(t, db, program, "migrate")
 	require.ElementsMatch(t, contents, readContents(t, release, db.Conn(t)))
-	openCases = append(openCases, queryStrings(t, conn, "SELECT kind FROM payments.cases WHERE kind = 'order_held'")...)
+	openCases = append(openCases, queryStrings(t, conn, listOpenCases+"kind = 'order_held'")...)
 	require.Len(t, openCases, strings.Count(runCommand(t, db, program, "cases", "list", "--json"), "\n"))
 
 	keys, err := simulatorKeys()

@@ -112,6 +112,9 @@ func promises(t *testing.T, release Release, program string, commands facts) []s
 	if release.Schema >= 29 {
 		f.console(t, program, db.URL)
 	}
+	if release.Schema >= 36 {
+		f.consolePages(t, program, db)
+	}
 	return slices.Sorted(maps.Keys(f))
 }
 
@@ -275,6 +278,7 @@ func (f facts) objects(t *testing.T, program, url string) {
 		"keys show app renewed", "keys list --state unsettled", "keys list --state dropped", "keys find noted --step charge",
 		"statement show 2027-01-02", "orders show refused", "orders show refused-blocked", "orders show passed-on",
 		"keys list --state released", "keys find released",
+		"statement show 2027-01-03", "orders show held", "orders show held-delivered", "orders list --state owed",
 	} {
 		args := append(strings.Fields(command), "--json")
 		if args[0] == "statement" {

@@ -64,6 +64,26 @@ func (r *recorder) makeUndeliverableOrders() {
 	r.pay("refused-waiting", "stripe")
 }
 
+// makeHeldOrders leaves a held order, and one for each decision that staff can make about such an order.
+func (r *recorder) makeHeldOrders() {
+	act := func(args ...string) {
+		runCommand(r.t, r.db, r.program, append(args, "--reason", "a mistake", "--actor", "ann", "--yes")...)
+	}
+	resolve := func(order string) {
+		open := "SELECT case_id::text FROM payments.cases WHERE resolved_at IS NULL AND order_id = '" + order + "'"
+		act("cases", "resolve", queryStrings(r.t, r.conn, open)[0])
+	}
+	for _, order := range []string{"held", "held-delivered", "held-kept", "held-refused"} {
+		r.pay(order, "stripe")
+		act("orders", "record-repayment", order, "10.00", "--reference", "t1")
+		act("orders", "reverse-repayment", order, "--reference", "t1")
+		resolve(order)
+	}
+	act("orders", "deliver", "held-delivered")
+	resolve("held-kept")
+	act("orders", "refuse", "held-refused")
+}
+
 // makeOversoldOrder reports a payment that preceded its order's cancellation, after another buyer got the stock.
 func (r *recorder) makeOversoldOrder() {
 	r.exec(`SELECT payments.set_stock('last', 1)`)
@@ -105,4 +125,11 @@ func (r *recorder) makeDeclinedRuns() {
 		}
 	}
 	r.poll(orderCall("passed-on"), http.StatusOK, `"status":"paid"`)
+}
+
+// makeRejectedMerchant leaves a charge that may be sent again under its reference.
+func (r *recorder) makeRejectedMerchant() {
+	r.control("/faults", `{"provider":"alipay","op":"charge","fault":"decline","code":"ACQ.ACCESS_FORBIDDEN"}`)
+	r.send(chargeCall("no-contract", "alipay"), http.StatusBadGateway)
+	r.awaitMovements("unused", 1)
 }

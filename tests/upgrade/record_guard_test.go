@@ -61,12 +61,12 @@ func (r *recorder) makeRenewedLeases() {
 	r.exec(`UPDATE guard.renewals SET lease_until = now() + interval '3400 days'`)
 }
 
-// makeRepeatedKeys sends headers that repeat a short key. The response to "7,7" is stored, and "8,8" stays in doubt.
-func (r *recorder) makeRepeatedKeys() {
+// makeRepeatedKeys sends headers that repeat a short key. One stays in doubt, and one gets a stored response.
+func (r *recorder) makeRepeatedKeys(inDoubt, stored string) {
 	const start = `CALL guard.start('app', $1, 'POST /', '', gen_random_uuid(),
 		p_lease_seconds => 1, p_ttl_seconds => 3e8)`
 	var ticket string
-	for _, header := range []string{"8,8", "7,7"} {
+	for _, header := range []string{inDoubt, stored} {
 		require.NoError(r.t, r.conn.QueryRow(r.t.Context(), start, header).Scan(&ticket, nil, nil, nil, nil, nil))
 	}
 	r.exec("SELECT guard.finish($t$" + ticket + "$t$, 201, 'seven')")

@@ -45,6 +45,9 @@ func TestRecordData(t *testing.T) {
 	release := Releases[len(Releases)-1]
 	r := &recorder{scenario: scenario{t: t, release: release}, program: releasedProgram(t, release), db: pgtest.Empty(t)}
 	r.conn = r.db.Conn(t)
+	// Only an upgrade from 0.8.0 gives guard.upgrades a row, which decides the meaning of these keys.
+	runCommand(t, r.db, releasedProgram(t, findLastReleaseWithoutHolds()), "migrate")
+	r.makeRepeatedKeys("8,8", "7,7")
 	runCommand(t, r.db, r.program, "migrate")
 	r.exec(`SELECT payments.create_api_key(sha256('` + apiKey + `'), 'shop', 'in use');
 		SELECT payments.create_api_key(sha256('sk_revoked'), 'shop', 'old');
@@ -63,10 +66,12 @@ func TestRecordData(t *testing.T) {
 	r.makeListedPayment()
 	r.makeRefusedOrders()
 	r.makeDeclinedRuns()
+	r.makeRejectedMerchant()
 	r.makeStatements()
 	r.signOffMonth()
 	r.makeCases()
 	r.makeUndeliverableOrders()
+	r.makeHeldOrders()
 	r.makeOversoldOrder()
 	r.makeSlowPayments()
 	r.crashWithWorkInFlight(server)
@@ -82,7 +87,7 @@ func TestRecordData(t *testing.T) {
 	r.makeDroppedDoubts()
 	r.makeNotedKeys()
 	r.makeRenewedLeases()
-	r.makeRepeatedKeys()
+	r.makeRepeatedKeys("6,6", "5,5")
 	r.makeReleasedKey()
 
 	dump, err := exec.CommandContext(t.Context(), "pg_dump", "--inserts", "--no-owner", "--dbname="+r.db.URL).Output()

@@ -32,6 +32,7 @@ var Releases = []Release{
 	{Commit: "226500bcf6b7d74a7f352b51ac6703b5e4ae3668", Schema: 27},
 	{Commit: "687f9d1008b7ee7712fed9dd793ee70b11d85074", Schema: 29},
 	{Commit: "91e15ee46b95e02e03fe505e02fec3f379168c33", Schema: 32},
+	{Commit: "242350813508cf39ba65300baeff8d3d0331fde1", Schema: 36},
 }
 
 //go:embed testdata/*.gz

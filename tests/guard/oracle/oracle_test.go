@@ -32,32 +32,13 @@ var (
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
 // intendedChanges are the only differences from the last release, by their reason.
-var intendedChanges = map[string]func(difference) bool{
-	"7,7 is a key of its own, because clients join two IDs that way":          concernsJoinedIDs,
-	"finish returns cookies as a string, as 0.7.0 did, and stores none":       concernsCookies,
-	"a body such as [object Object] runs, because routes without one send it": concernsPlaceholderBody,
-}
+var intendedChanges = map[string]func(difference) bool{}
 
-var (
-	shortIDs    = regexp.MustCompile(`^\d{1,15}(,\d{1,15})+$`)
-	headerField = regexp.MustCompile(`^(result\.0\.headers|keys\.\d+\.response_headers)$`)
-)
-
-func concernsJoinedIDs(d difference) bool {
-	header := d.inputs["header"]
-	// A text repeats a part if it occurs within itself written twice, other than at the start or the end.
-	return shortIDs.MatchString(header) && strings.Contains(header+","+header, ","+header+",")
-}
+var headerField = regexp.MustCompile(`^(result\.0\.headers|keys\.\d+\.response_headers)$`)
 
 func concernsCookies(d difference) bool {
 	return d.function == "finish" && strings.Contains(strings.ToLower(d.inputs["headers"]), `"set-cookie"`) &&
 		!slices.ContainsFunc(d.fields, func(field string) bool { return !headerField.MatchString(field) })
-}
-
-func concernsPlaceholderBody(d difference) bool {
-	body := d.inputs["body"]
-	return (body == "Array" || strings.HasPrefix(body, "[object ")) &&
-		(d.oracle["sqlstate"] == "IK004" || d.subject["sqlstate"] == "IK004")
 }
 
 func TestLastRelease(t *testing.T) {

@@ -20,7 +20,10 @@ import (
 	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/rig/process"
 	"github.com/payonce/payonce/internal/testkit/clientapps"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
+
+const release090 = "24235081"
 
 // extractShops returns a folder with a release's examples/checkout, and the files of its tutorial.
 func extractShops(t *testing.T, commit string) string {
@@ -38,16 +41,20 @@ func extractShops(t *testing.T, commit string) string {
 	return folder
 }
 
-// withoutPrefix has instructions that name no flag, because the released shops ran without a number prefix.
+// withoutPrefix has instructions that name no flag, because the released shops run without a number prefix.
 type withoutPrefix struct{}
 
 func (withoutPrefix) instructions() string { return "tests/payments/shops/doc.go" }
 
-// releasedTutorial is the shop that the tutorial of 0.8.0 printed.
-type releasedTutorial struct{ withoutPrefix }
+// releasedTutorial is the shop that the tutorial printed at a commit.
+type releasedTutorial struct {
+	withoutPrefix
 
-func (releasedTutorial) prepare(t *testing.T, server *process.Server) {
-	folder := extractShops(t, clientapps.PagesRelease)
+	commit string
+}
+
+func (r releasedTutorial) prepare(t *testing.T, server *process.Server) {
+	folder := extractShops(t, r.commit)
 	libraries, err := installLibraries()
 	require.NoError(t, err)
 	_, port, _ := strings.Cut(server.Listen, ":")
@@ -102,13 +109,19 @@ func (releasedCheckout) look(b *buyer) apiclient.Response {
 	return b.browser.Get(b.t.Context(), b.path)
 }
 
-// The shops of 0.8.0 run unchanged against today's server. Each step runs with all four providers.
+// The shops of 0.8.0 and 0.9.0 run unchanged against today's server. Each step runs with all four providers.
 func TestReleasedShopsShipOnceOrRefund(t *testing.T) {
 	t.Parallel()
 	shops := map[string]program{
-		"tutorial": releasedTutorial{}, "checkout": releasedCheckout{commit: clientapps.PagesRelease},
+		"0.8.0/tutorial": releasedTutorial{commit: clientapps.PagesRelease},
+		"0.8.0/checkout": releasedCheckout{commit: clientapps.PagesRelease},
+		"0.9.0/tutorial": releasedTutorial{commit: release090},
+		"0.9.0/checkout": releasedCheckout{commit: release090},
 	}
 	for name, shop := range shops {
+		if !tier.Includes(strings.HasPrefix(name, "0.9.0")) {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, shop)
