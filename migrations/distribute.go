@@ -74,6 +74,11 @@ func checkCluster(ctx context.Context, conn *pgx.Conn, listed []string) error {
 		if _, err := tx.Exec(ctx, begin); err != nil {
 			return err
 		}
+		if installed, err := Inspect(ctx, conn); err != nil {
+			return err
+		} else if installed.IsAhead() {
+			return errors.New("a newer payonce has migrated it; use that version")
+		}
 		rows, err := tx.Query(ctx, listObstacles, listed)
 		if err != nil {
 			return err

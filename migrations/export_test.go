@@ -1,4 +1,14 @@
 package migrations
 
-// ApplyFiles is like Apply, but lets a test supply the migration files and the function files.
-var ApplyFiles = apply
+import (
+	"context"
+	"io/fs"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// ApplyFiles is like Upgrade, but lets a test supply the migration files and the function files.
+func ApplyFiles(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
+	_, err := Migrator{Conn: conn}.apply(ctx, tables, functions)
+	return err
+}

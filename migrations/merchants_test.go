@@ -48,7 +48,7 @@ func TestUpgradeGivesEveryRowItsMerchant(t *testing.T) {
 		var rebuilt []string
 		require.NoError(t, conn.QueryRow(t.Context(), `SELECT array_agg(relname::text) FROM pg_class
 			WHERE relname ~ '^(orders|movements|journal|outbox|once_per|cases_pkey|order_items)' AND relfilenode <> ALL ($1)
-			  AND relname !~ '^(orders_lanes|movements_listed(_back)?|outbox_undelivered)$'`, files).Scan(&rebuilt))
+			  AND relname !~ '^(orders_lanes|movements_(listed(_back)?|automatic_due)|outbox_undelivered)$'`, files).Scan(&rebuilt))
 		require.Empty(t, rebuilt, "%s: built while the tables were locked", dump)
 		createOrder("after")
 		requireMerchants()

@@ -44,68 +44,82 @@ var guardMigration = regexp.MustCompile(`^\d+_guard(_\w+)?\.sql$`)
 // the guard alone runs these migrations again, so they must be idempotent.
 func IsGuard(name string) bool { return guardMigration.MatchString(name) }
 
-// Apply migrates the database to the newest schema, grants the server's role its privileges again and revokes those of
-// PUBLIC. Every change that a server would notice is in one transaction, so an interrupted upgrade changes
-// nothing. It is safe to repeat, and to call from several processes at once.
-func Apply(ctx context.Context, conn *pgx.Conn) error {
-	if err := rejectWorker(ctx, conn); err != nil {
-		return err
-	}
-	if err := apply(ctx, conn, Files, sql.Files); err != nil {
-		return err
-	}
-	// Changing a column's type drops its statistics, which the plans of list pages depend on.
-	if _, err := conn.Exec(ctx, restoreStatistics); err != nil {
-		return fmt.Errorf("analyze the payment tables: %w", err)
-	}
-	if _, err := conn.Exec(ctx, "SELECT payments.advance_counters()"); err != nil {
-		return fmt.Errorf("advance the identity counters: %w", err)
-	}
-	return errors.Join(makeIndexes(ctx, conn), backfillSignedFigures(ctx, conn), reviewEarlierOrders(ctx, conn))
+// Migrator upgrades one database. Its methods are safe to repeat, and to call from several processes at once.
+type Migrator struct {
+	Conn *pgx.Conn
+	// Rollback replaces the payment functions of a newer release that has the same schema version.
+	Rollback bool
+	// InServer is set for a server's --auto-migrate. Its connection may lead through a transaction pooler, where it
+	// must leave no lock or setting behind.
+	InServer bool
+	// Report, if set, is told what takes long, and what it waits for. It is called from other goroutines too.
+	Report func(message string)
 }
 
-// reviewEarlierOrders opens the cases of the orders that an earlier release left held. It runs after the upgrade has
-// released its locks, and locks one order at a time.
-func reviewEarlierOrders(ctx context.Context, conn *pgx.Conn) error {
-	var orders [][]string
-	err := pgx.BeginTxFunc(ctx, conn, upgradeOptions, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, "SET LOCAL statement_timeout = 0"); err != nil {
-			return err
-		}
-		const list = "SELECT array_agg(DISTINCT ARRAY[o.merchant, o.order_id]) FROM payments.list_earlier_orders() AS o"
-		return tx.QueryRow(ctx, list).Scan(&orders)
-	})
-	for i := 0; err == nil && i < len(orders); i++ {
-		err = pgx.BeginTxFunc(ctx, conn, upgradeOptions, func(tx pgx.Tx) error {
-			_, err := tx.Exec(ctx, "SELECT payments.review_earlier_order($1, $2)", orders[i][0], orders[i][1])
-			return err
-		})
+// Apply upgrades the database and finishes the upgrade.
+func Apply(ctx context.Context, conn *pgx.Conn) error {
+	m := Migrator{Conn: conn}
+	if _, err := m.Upgrade(ctx); err != nil {
+		return err
+	}
+	return m.Finish(ctx)
+}
+
+// Upgrade migrates the database to the newest schema, grants the server's role its privileges again and revokes those
+// of PUBLIC. Every change that a server would notice is in one transaction, so an interrupted upgrade changes nothing.
+// It keeps a newer release on which this program can run. It returns what was installed before.
+//
+// A server can start afterwards. Finish does the rest.
+func (m Migrator) Upgrade(ctx context.Context) (Installed, error) {
+	if err := rejectWorker(ctx, m.Conn); err != nil {
+		return Installed{}, err
+	}
+	defer m.watch(ctx, "the upgrade", listOwnSession)()
+	before, err := m.apply(ctx, Files, sql.Files)
+	if errors.Is(err, errAhead) {
+		err = checkGrants(ctx, m.Conn)
 	}
 	if err != nil {
-		return fmt.Errorf("review the held orders; migrate again to finish: %w", err)
+		return before, err
 	}
-	return nil
+	// Changing a column's type drops its statistics, which the plans of list pages depend on.
+	if _, err := m.Conn.Exec(ctx, restoreStatistics); err != nil {
+		return before, fmt.Errorf("analyze the payment tables: %w", err)
+	}
+	if _, err := m.Conn.Exec(ctx, "SELECT payments.advance_counters()"); err != nil {
+		return before, fmt.Errorf("advance the identity counters: %w", err)
+	}
+	return before, nil
 }
 
-// backfillSignedFigures stores the figures of the months that were signed off without them. It reads all their lines,
-// so it runs after the upgrade has released its locks.
-func backfillSignedFigures(ctx context.Context, conn *pgx.Conn) error {
-	for more := true; more; {
-		err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL statement_timeout = 0"); err != nil {
-				return err
-			}
-			return tx.QueryRow(ctx, "SELECT payments.statement_backfill_figures()").Scan(&more)
-		})
-		if err != nil {
-			return fmt.Errorf("store the figures of signed months: %w", err)
-		}
+// Steps lists the work that remains after Upgrade, in order. Payments continue during each step. The indexes come
+// last, because a build can wait for hours, and a refusal counts as owed until its order is reviewed.
+var Steps = []Step{reviewEarlierOrders, backfillSignedFigures, buildIndexes}
+
+// Step is a part of an upgrade that runs after the tables' locks are released.
+type Step func(context.Context, Migrator) error
+
+// Run runs a step, unless a newer release is installed. That release has its own steps.
+func (m Migrator) Run(ctx context.Context, step Step) error {
+	if installed, err := Inspect(ctx, m.Conn); err != nil || installed.IsAhead() {
+		return err
 	}
-	return nil
+	return step(ctx, m)
 }
 
+// Finish runs all steps, also if one of them fails.
+func (m Migrator) Finish(ctx context.Context) (err error) {
+	for _, step := range Steps {
+		err = errors.Join(err, m.Run(ctx, step))
+	}
+	return err
+}
+
+// restoreStatistics takes the migration's lock. Without it, a second ANALYZE could deadlock with the index build of the
+// process that finished first.
 const restoreStatistics = `DO $do$
 BEGIN
+    PERFORM pg_catalog.pg_advisory_xact_lock(` + migrationLock + `);
     IF (SELECT pg_catalog.bool_and(s.attname <> 'status') FROM pg_catalog.pg_stats AS s
          WHERE s.schemaname = 'payments' AND s.tablename = 'orders') THEN
         ANALYZE payments.orders, payments.movements;
@@ -113,115 +127,95 @@ BEGIN
 END;
 $do$`
 
-// missingIndexes adds the indexes that migrations defer to the guard's. A failed build leaves an invalid index with its
-// name.
-const missingIndexes = `SELECT guard.missing_indexes()
-UNION ALL
-SELECT s.statement
-  FROM (VALUES
-           ('refusals_owed', 'refusals (order_id) WHERE owed IS NOT FALSE'),
-           ('outbox_undelivered', 'outbox (created_at)
-             WHERE coalesce(delivered_at, withdrawn_at) IS NULL AND (feed_position IS NULL OR attempts > 0)'),
-           ('orders_lanes', 'orders (merchant, lane, created_at) WHERE lane IS NOT NULL'),
-           ('movements_listed', 'movements
-             (merchant COLLATE "POSIX", kind COLLATE "POSIX", movement_id COLLATE "POSIX")'),
-           ('movements_listed_back', $$movements
-             (merchant, kind COLLATE "POSIX", created_at, movement_id COLLATE "POSIX")
-             WHERE kind COLLATE "POSIX" <> 'charge'$$),
-           ('cases_kind', 'cases (kind COLLATE "POSIX", resolved_at)'),
-           ('cases_opened', 'cases (opened_at) WHERE isfinite(opened_at)')
-       ) AS w (name, definition),
-       LATERAL (SELECT pg_catalog.bool_and(x.indisvalid) AS valid FROM pg_catalog.pg_index AS x
-                 WHERE x.indexrelid = pg_catalog.to_regclass('payments.' || w.name)) AS i,
-       LATERAL (VALUES
-           (i.valid IS FALSE, 'DROP INDEX CONCURRENTLY payments.' || w.name),
-           (i.valid IS NOT TRUE, 'CREATE INDEX CONCURRENTLY ' || w.name || ' ON payments.' || w.definition)
-       ) AS s (due, statement)
- WHERE s.due`
-
-// makeIndexes builds the indexes that an install skips in a large table, where building them would block payments.
-// Several processes may call it at once.
-func makeIndexes(ctx context.Context, conn *pgx.Conn) error {
-	missing := func() ([]string, error) {
-		rows, err := conn.Query(ctx, missingIndexes)
-		if err != nil {
-			return nil, err
-		}
-		return pgx.CollectRows(rows, pgx.RowTo[string])
-	}
-	statements, err := missing()
-	if err != nil || len(statements) == 0 {
-		return err
-	}
-	if _, err := conn.Exec(ctx, "SET statement_timeout = 0"); err != nil {
-		return fmt.Errorf("make indexes: %w", err)
-	}
-	var failed error
-	for _, statement := range statements {
-		_, err := conn.Exec(ctx, statement)
-		failed = errors.Join(failed, err)
-	}
-	if _, err := conn.Exec(ctx, "RESET statement_timeout"); err != nil {
-		return fmt.Errorf("make indexes: %w", err)
-	}
-	if left, err := missing(); err != nil || len(left) > 0 {
-		return fmt.Errorf("make indexes: %w", errors.Join(err, failed))
-	}
-	return nil
-}
-
 // rejectForeignSchemas checks a database that was never migrated, before tern leaves its version table in it.
 func rejectForeignSchemas(ctx context.Context, conn *pgx.Conn) error {
 	if have, _, err := Versions(ctx, conn); err != nil || have > 0 {
 		return err
 	}
-	return pgx.BeginTxFunc(ctx, conn, upgradeOptions, func(pgx.Tx) error {
-		if err := execAll(ctx, conn, sql.Before(sql.GuardVersion, "guard", "payments")); err != nil {
-			return err
-		}
-		// Another process may have migrated the database while this one waited for the lock.
-		if have, _, err := Versions(ctx, conn); err != nil || have > 0 {
-			return err
-		}
-		var taken bool
-		err := conn.QueryRow(ctx, "SELECT pg_catalog.to_regnamespace('payments') IS NOT NULL").Scan(&taken)
-		if taken {
-			return fmt.Errorf("schema payments exists, but %s does not show that payonce created it: "+
-				"nothing was changed; give payonce a database of its own", VersionTable)
-		}
+	if err := execAll(ctx, conn, sql.Before(sql.GuardVersion, "guard", "payments")); err != nil {
 		return err
-	})
+	}
+	// Another process may have migrated the database while this one waited for the lock.
+	if have, _, err := Versions(ctx, conn); err != nil || have > 0 {
+		return err
+	}
+	var taken bool
+	err := conn.QueryRow(ctx, "SELECT pg_catalog.to_regnamespace('payments') IS NOT NULL").Scan(&taken)
+	if taken {
+		return fmt.Errorf("schema payments exists, but %s does not show that payonce created it: "+
+			"nothing was changed; give payonce a database of its own", VersionTable)
+	}
+	return err
 }
 
-func apply(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) error {
-	if err := rejectForeignSchemas(ctx, conn); err != nil {
-		return fmt.Errorf("prepare migrations: %w", err)
-	}
-	migrator, err := migrate.NewMigrator(ctx, conn, VersionTable)
-	if err != nil {
-		return fmt.Errorf("prepare migrations: %w", err)
-	}
-	if err := migrator.LoadMigrations(tables); err != nil {
-		return fmt.Errorf("load migrations: %w", err)
-	}
+// openTern creates the version table. tern takes a session lock for that. The transaction makes a pooler send the
+// unlock to the same session, and the savepoint allows an unlock after an error.
+func openTern(ctx context.Context, conn *pgx.Conn) (tern *migrate.Migrator, err error) {
+	err = pgx.BeginTxFunc(ctx, conn, upgradeOptions, func(tx pgx.Tx) error {
+		if err := rejectForeignSchemas(ctx, conn); err != nil {
+			return err
+		}
+		err := pgx.BeginFunc(ctx, tx, func(pgx.Tx) (err error) {
+			tern, err = migrate.NewMigrator(ctx, conn, VersionTable)
+			return err
+		})
+		if err != nil && !conn.IsClosed() {
+			err = errors.Join(err, execAll(ctx, conn, "SELECT pg_catalog.pg_advisory_unlock("+migrationLock+")"))
+		}
+		return err
+	})
+	return tern, err
+}
+
+// release is what a program installs.
+type release struct {
+	steps     []*migrate.Migration
+	functions fs.FS
+	Installed
+}
+
+func (r release) buildInstall(schemas ...string) (string, error) {
 	var steps strings.Builder
-	for _, step := range migrator.Migrations {
+	for _, step := range r.steps {
 		steps.WriteString(step.UpSQL + "\n")
 	}
-	install, err := sql.Install(functions, steps.String(), count(tables), sql.GuardVersion, "guard", "payments")
-	if err != nil {
-		return err
+	install, err := sql.Install(r.functions, steps.String(), r.Schema, sql.GuardVersion, schemas...)
+	return copyTypes + install + delegateFunctions, err
+}
+
+func (m Migrator) apply(ctx context.Context, tables, functions fs.FS) (before Installed, err error) {
+	own := Installed{Schema: count(tables), Revision: sql.ReadRevision(functions)}
+	// Reject early what needs no lock to decide, so that a refused rollback creates no table and runs no online step.
+	if before, err = Inspect(ctx, m.Conn); err != nil {
+		return before, err
 	}
-	err = withOnlineSteps(ctx, conn, count(tables), func() error {
-		return insist(ctx, func() error { return upgrade(ctx, conn, migrator.Migrations, copyTypes+install+delegateFunctions) })
+	if m.Rollback {
+		if err := before.checkRollback(own); err != nil {
+			return before, err
+		}
+	}
+	tern, err := openTern(ctx, m.Conn)
+	if err != nil {
+		return before, fmt.Errorf("prepare migrations: %w", err)
+	}
+	if err := tern.LoadMigrations(tables); err != nil {
+		return before, fmt.Errorf("load migrations: %w", err)
+	}
+	err = m.withOnlineSteps(ctx, own.Schema, func() error {
+		return insist(ctx, func() error {
+			return pgx.BeginTxFunc(ctx, m.Conn, upgradeOptions, func(pgx.Tx) (err error) {
+				before, err = m.upgrade(ctx, release{tern.Migrations, functions, own})
+				return err
+			})
+		})
 	})
 	if err != nil {
-		return err
+		return before, fmt.Errorf("upgrade the schema: %w", err)
 	}
-	if err := discardPlans(ctx, conn); err != nil {
-		return err
+	if err := discardPlans(ctx, m.Conn); err != nil {
+		return before, err
 	}
-	return prepareWorkers(ctx, conn)
+	return before, prepareWorkers(ctx, m.Conn)
 }
 
 // A migration waits at most a second for a table's lock, because requests queue behind it meanwhile. It then pauses for
@@ -231,12 +225,15 @@ const (
 	lockTries = 60
 )
 
-// begin starts each migration transaction. It takes the same advisory lock as tern and `payonce sql`, and limits the
-// wait for any other lock. It also switches to the schema's owner: functions run as their owner, so a superuser's
-// upgrade must leave all tables and functions, including new ones, with that owner.
+// migrationLock is the advisory lock that tern and `payonce sql` take too.
+const migrationLock = "9628173550095224"
+
+// begin starts each migration transaction. It takes migrationLock, and limits the wait for any other lock. It also
+// switches to the schema's owner: functions run as their owner, so a superuser's upgrade must leave all tables and
+// functions, including new ones, with that owner.
 const begin = `
 SELECT pg_catalog.set_config('citus.multi_shard_modify_mode', 'sequential', true); -- or Citus refuses
-SELECT pg_catalog.pg_advisory_xact_lock(9628173550095224);
+SELECT pg_catalog.pg_advisory_xact_lock(` + migrationLock + `);
 SET LOCAL lock_timeout = '1s';
 SET LOCAL payonce.grantee = 'payonce_app';
 DO $do$
@@ -265,73 +262,77 @@ $do$`
 
 var upgradeOptions = pgx.TxOptions{IsoLevel: pgx.ReadCommitted, AccessMode: pgx.ReadWrite}
 
-func upgrade(ctx context.Context, conn *pgx.Conn, steps []*migrate.Migration, install string) error {
-	err := pgx.BeginTxFunc(ctx, conn, upgradeOptions, func(tx pgx.Tx) error {
-		if _, err := tx.Exec(ctx, begin+sql.Before(sql.GuardVersion, "guard", "payments")); err != nil {
-			return err
-		}
-		var have int32
-		if err := tx.QueryRow(ctx, "SELECT version FROM "+VersionTable).Scan(&have); err != nil {
-			return err
-		}
-		if err := Known(have, int32(len(steps))); err != nil { //nolint:gosec // a handful
-			return err
-		}
-		if _, err := tx.Exec(ctx, holdCalls(have)); err != nil {
-			return fmt.Errorf("wait for running calls: %w", err)
-		}
-		var onCitus, hadGuard bool
-		const hasGuard = "pg_catalog.to_regnamespace('guard') IS NOT NULL"
-		if err := tx.QueryRow(ctx, hasCitus+", "+hasGuard).Scan(&onCitus, &hadGuard); err != nil {
-			return err
-		}
-		for _, step := range steps[have:] {
-			statements := []string{step.UpSQL}
-			if onCitus {
-				statements = sql.Split(step.UpSQL)
-			}
-			if IsGuard(step.Name) && hadGuard {
-				statements = append([]string{sql.YieldToClaims}, statements...)
-			}
-			if err := execAll(ctx, conn, statements...); err != nil {
-				return fmt.Errorf("migration %s: %w", step.Name, err)
-			}
-		}
-		if _, err := tx.Exec(ctx, identifyVersionRow); err != nil {
-			return fmt.Errorf("prepare %s for logical replication: %w", VersionTable, err)
-		}
-		if _, err := tx.Exec(ctx, "UPDATE "+VersionTable+" SET version = $1", len(steps)); err != nil {
-			return err
-		}
-		if _, err := tx.Exec(ctx, install); err != nil {
-			return fmt.Errorf("install the functions: %w", err)
-		}
-		return nil
-	})
-	if err != nil {
-		return fmt.Errorf("upgrade the schema: %w", err)
+// upgrade runs in the upgrade's transaction. It decides under the migration's lock what to install.
+func (m Migrator) upgrade(ctx context.Context, r release) (before Installed, err error) {
+	if err := execAll(ctx, m.Conn, begin); err != nil {
+		return before, err
 	}
-	return nil
-}
-
-// Known returns an error if a newer payonce has migrated the database past the newest known version.
-func Known(have, newest int32) error {
-	if have > newest {
-		return fmt.Errorf("a newer payonce has migrated the database: it has schema version %d, and this one knows %d. Use the newer one", have, newest)
+	if before, err = Inspect(ctx, m.Conn); err != nil {
+		return before, err
 	}
-	return nil
-}
-
-// Versions returns the database's schema version and the newest version. A database that was never migrated has version
-// 0. It does not use tern, which would create its version table, and a server's role may not do that.
-func Versions(ctx context.Context, conn *pgx.Conn) (have, want int32, err error) {
-	var migrated bool
-	err = conn.QueryRow(ctx, "SELECT pg_catalog.to_regclass($1) IS NOT NULL", VersionTable).Scan(&migrated)
-	if err == nil && migrated {
-		err = conn.QueryRow(ctx, "SELECT version FROM "+VersionTable).Scan(&have)
+	switch {
+	case m.Rollback:
+		err = before.checkRollback(r.Installed)
+	case before.isAheadOf(r.Installed):
+		err = errAhead
+	default:
+		err = before.checkKnown(r.Installed)
 	}
 	if err != nil {
-		return 0, 0, fmt.Errorf("read schema version: %w", err)
+		return before, err
 	}
-	return have, Newest, nil
+	guardVersion, err := readGuardVersion(ctx, m.Conn)
+	if err != nil {
+		return before, err
+	}
+	// A package may need a newer guard, so it stays. If a migration is pending, sql.Before refuses it instead.
+	schemas := []string{"payments"}
+	if guardVersion <= sql.GuardVersion || before.Schema < r.Schema {
+		guardVersion, schemas = sql.GuardVersion, []string{"guard", "payments"}
+	}
+	install, err := r.buildInstall(schemas...)
+	if err != nil {
+		return before, err
+	}
+	if err := execAll(ctx, m.Conn, sql.Before(guardVersion, "guard", "payments")); err != nil {
+		return before, err
+	}
+	if err := migrateTables(ctx, m.Conn, before.Schema, r.steps); err != nil {
+		return before, err
+	}
+	if err := execAll(ctx, m.Conn, install); err != nil {
+		return before, fmt.Errorf("install the functions: %w", err)
+	}
+	if before.Schema == 0 {
+		err = indexNewTables(ctx, m.Conn)
+	}
+	return before, err
+}
+
+func migrateTables(ctx context.Context, conn *pgx.Conn, have int32, steps []*migrate.Migration) error {
+	if _, err := conn.Exec(ctx, holdCalls(have)); err != nil {
+		return fmt.Errorf("wait for running calls: %w", err)
+	}
+	var onCitus, hadGuard bool
+	const hasGuard = "pg_catalog.to_regnamespace('guard') IS NOT NULL"
+	if err := conn.QueryRow(ctx, hasCitus+", "+hasGuard).Scan(&onCitus, &hadGuard); err != nil {
+		return err
+	}
+	for _, step := range steps[have:] {
+		statements := []string{step.UpSQL}
+		if onCitus {
+			statements = sql.Split(step.UpSQL)
+		}
+		if IsGuard(step.Name) && hadGuard {
+			statements = append([]string{sql.YieldToClaims}, statements...)
+		}
+		if err := execAll(ctx, conn, statements...); err != nil {
+			return fmt.Errorf("migration %s: %w", step.Name, err)
+		}
+	}
+	if _, err := conn.Exec(ctx, identifyVersionRow); err != nil {
+		return fmt.Errorf("prepare %s for logical replication: %w", VersionTable, err)
+	}
+	_, err := conn.Exec(ctx, "UPDATE "+VersionTable+" SET version = $1", len(steps))
+	return err
 }

@@ -37,9 +37,7 @@ const (
 	firstReleased = 3
 	// lastWithRowDefaults is the last schema whose functions need online/row_defaults.sql.
 	lastWithRowDefaults = 12
-	// onlineLock is the advisory lock that lets only one process run the online steps. Other processes poll for it.
-	// Blocking on the lock could deadlock, because the holder's CREATE INDEX CONCURRENTLY waits for the blocked
-	// transaction to end.
+	// onlineLock is the advisory lock that lets only one process run the online steps.
 	onlineLock = 9628173550095225
 	// closeGate waits for running calls and holds back new ones; see online/gate.sql.
 	closeGate = "SELECT pg_catalog.pg_advisory_xact_lock(9628173550095226);"
@@ -80,34 +78,37 @@ func readOnline(name string) string {
 
 // withOnlineSteps runs the online steps up to the wanted schema version, and then calls the migrate function. Only one
 // process at a time runs the steps.
-func withOnlineSteps(ctx context.Context, conn *pgx.Conn, want int32, migrate func() error) error {
-	have, _, err := Versions(ctx, conn)
+func (m Migrator) withOnlineSteps(ctx context.Context, want int32, migrate func() error) error {
+	have, _, err := Versions(ctx, m.Conn)
 	if err != nil {
 		return err
 	}
 	if have < firstReleased || have >= onlineSteps[len(onlineSteps)-1].version {
 		return migrate()
 	}
-	for locked := false; !locked; {
-		if err := conn.QueryRow(ctx, "SELECT pg_catalog.pg_try_advisory_lock($1)", int64(onlineLock)).Scan(&locked); err != nil {
+	s, err := m.openSession(ctx)
+	if err != nil {
+		return err
+	}
+	for waits := false; ; waits = true {
+		if isLocked, err := s.tryLock(ctx, onlineLock); err != nil {
 			return fmt.Errorf("wait for another upgrade: %w", err)
+		} else if isLocked {
+			break
 		}
-		if !locked {
-			if err := pause(ctx, lockPause); err != nil {
-				return err
-			}
+		if !waits {
+			m.report("waiting for another process, which prepares the upgrade")
+		}
+		if err := pause(ctx, lockPause); err != nil {
+			return err
 		}
 	}
-	err = errors.Join(
-		execAll(ctx, conn, "SET statement_timeout = 0", "SET lock_timeout = 0"),
-		runOnlineSteps(ctx, conn, want),
-		execAll(context.WithoutCancel(ctx), conn, "RESET lock_timeout", "RESET statement_timeout"))
-	if err != nil {
+	if err = s.runWithoutTimeouts(ctx, func() error { return runOnlineSteps(ctx, m.Conn, want) }); err != nil {
 		err = fmt.Errorf("prepare the upgrade: %w", err)
 	} else {
 		err = migrate()
 	}
-	return errors.Join(err, execAll(context.WithoutCancel(ctx), conn, fmt.Sprintf("SELECT pg_catalog.pg_advisory_unlock(%d)", int64(onlineLock))))
+	return errors.Join(err, s.unlock(ctx, onlineLock))
 }
 
 func runOnlineSteps(ctx context.Context, conn *pgx.Conn, want int32) error {

@@ -447,6 +447,7 @@ CREATE TABLE payments.movements (
     CONSTRAINT movements_pkey PRIMARY KEY (movement_id, merchant)
 ) WITH (fillfactor=70);
 CREATE INDEX movements_apart ON payments.movements USING btree (kind COLLATE "C", created_at, movement_id, failure_kind COLLATE "C") WHERE kind <> 'charge'::text OR failure_kind IS NOT NULL;
+CREATE INDEX movements_automatic_due ON payments.movements USING btree (due_at) WHERE due_at IS NOT NULL AND origin = 'automatic'::payments.origin;
 CREATE INDEX movements_created ON payments.movements USING brin (created_at) WITH (autosummarize='on');
 CREATE INDEX movements_due ON payments.movements USING btree (due_at) WHERE due_at IS NOT NULL;
 CREATE INDEX movements_listed ON payments.movements USING btree (merchant COLLATE "POSIX", kind COLLATE "POSIX", movement_id COLLATE "POSIX");

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -16,6 +18,28 @@ import (
 // GuardVersion is what guard.version() returns. Raise it with the first change to the guard's SQL after a release.
 // Values up to 13 equal the schema version. Later values are independent of it.
 const GuardVersion = 18
+
+// Revision counts the releases of the payment functions. Those up to 0.9.0 have revision 0.
+var Revision = ReadRevision(Files)
+
+var revisionLine = regexp.MustCompile(`-- Revision (\d{1,9})\.`)
+
+// ReadRevision returns the revision of the given source files. It is stated in payments.get_installation.
+func ReadRevision(files fs.FS) int {
+	source, err := fs.ReadFile(files, "payments/installation/get_installation.sql")
+	if err != nil {
+		panic(err) // the file is embedded, so this cannot fail
+	}
+	return FindRevision(string(source))
+}
+
+// FindRevision returns the revision that the source of payments.get_installation states.
+func FindRevision(source string) (revision int) {
+	if found := revisionLine.FindStringSubmatch(source); found != nil {
+		revision, _ = strconv.Atoi(found[1]) // at most nine digits
+	}
+	return revision
+}
 
 // Files holds the SQL source of the functions, in one folder per schema.
 //
@@ -74,7 +98,11 @@ func Install(files fs.FS, migrations string, version int32, guardVersion int, sc
 	if err != nil {
 		return "", fmt.Errorf("read the list of retired functions: %w", err)
 	}
-	parts = append(append(parts, string(end)), last...)
+	parts = append(parts, string(end))
+	if !slices.Contains(schemas, "guard") {
+		parts[len(parts)-1] = adaptToPayments(string(end))
+	}
+	parts = append(parts, last...)
 	return strings.NewReplacer(
 		"{{version}}", strconv.Itoa(int(version)),
 		"{{guard_version}}", strconv.Itoa(guardVersion),
@@ -83,4 +111,13 @@ func Install(files fs.FS, migrations string, version int32, guardVersion int, sc
 		"{{retired}}", formatNames(strings.Fields(string(retired)), schemas),
 		"{{tables}}", formatNames(listTablesAndTypes(migrations), schemas),
 	).Replace(strings.Join(parts, "\n")), nil
+}
+
+// adaptToPayments adapts install.sql to an install that keeps a newer guard. That file is part of the packages'
+// guard.sql, so editing it would need a new GuardVersion. Only its first block concerns the payment functions.
+func adaptToPayments(install string) string {
+	const end = "\n$do$;\n"
+	first, _, _ := strings.Cut(install, end)
+	return strings.Replace(first, "pg_catalog.cardinality(c_schemas) = 1", "false", 1) + end +
+		"SELECT guard.grant_access(pg_catalog.current_setting('payonce.grantee'));"
 }

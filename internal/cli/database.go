@@ -12,8 +12,6 @@ import (
 
 	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/migrations"
 )
 
 // translateDatabaseURLs lets the flags take an application's URL, and refuses one that cannot be read.
@@ -94,34 +92,4 @@ func (s *settings) withPool(ctx context.Context, do func(*pgxpool.Pool) error) e
 	}
 	defer pool.Close()
 	return do(pool)
-}
-
-// checkSchema applies pending migrations if autoMigrate is set, and otherwise rejects a schema of another version.
-func (s *settings) checkSchema(ctx context.Context, url string) error {
-	conn, err := postgres.Connect(ctx, url)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	if s.autoMigrate {
-		if err := migrations.Apply(ctx, conn); err != nil {
-			return err
-		}
-		if s.databaseURL == "" {
-			return guard.SchedulePurge(ctx, conn)
-		}
-		return nil
-	}
-	have, want, err := migrations.Versions(ctx, conn)
-	if err != nil {
-		return err
-	}
-	if err := migrations.Known(have, want); err != nil {
-		return err
-	}
-	if have != want {
-		return fmt.Errorf("the database has schema version %d, this payonce needs %d: "+
-			"run `payonce migrate`, or start with --auto-migrate", have, want)
-	}
-	return nil
 }

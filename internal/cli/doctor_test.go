@@ -66,5 +66,5 @@ func TestSettingsOfThePoolInTheURL(t *testing.T) {
 	text, code := command(t, "", "migrate", "--database-url", url)
 	require.Zero(t, code, text)
 	s := settings{databaseURL: url}
-	require.NoError(t, s.checkSchema(t.Context(), url))
+	require.NoError(t, s.checkSchema(t.Context(), url, newLog()))
 }

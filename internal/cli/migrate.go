@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -16,15 +17,19 @@ import (
 
 func newMigrate() *cobra.Command {
 	var s settings
-	var purge, distribute bool
+	var purge, distribute, rollback bool
 	cmd := &cobra.Command{
 		Use:   "migrate",
 		Short: "Install payonce in the database, or upgrade it to this version",
 		Long: `Creates or alters tables, installs the SQL functions, and grants the server its
-privileges, which a restored dump may lack. If it fails or is stopped, nothing has
-changed, and you can run it again. See docs/upgrading.md for running
-servers. Connect as the role that is to own the schemas guard and payments, and
-directly, not through a pooler such as PgBouncer.
+privileges, which a restored dump may lack. That is one transaction. It then builds
+missing indexes while payments continue. If it fails or is stopped, you can run it
+again. See docs/upgrading.md for running servers. Connect as the role that is to
+own the schemas guard and payments, and directly, not through a pooler such as
+PgBouncer.
+
+It keeps the functions of a newer release. --rollback replaces that release's
+payment functions with those of this program, if the schema version is the same.
 
 --distribute then spreads the database over the workers of a Citus cluster, by
 merchant. Stop all servers before the first time. If it fails or is interrupted,
@@ -32,14 +37,7 @@ the upgrade stays in place: fix the cause and run it again (docs/scaling.md).`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
-				before, want, err := migrations.Versions(cmd.Context(), conn)
-				if err != nil {
-					return err
-				}
-				if err := migrations.Apply(cmd.Context(), conn); err != nil {
-					return err
-				}
-				if _, err := fmt.Fprintf(cmd.OutOrStdout(), "schema version %d (was %d)\n", want, before); err != nil {
+				if err := runMigration(cmd, conn, rollback); err != nil {
 					return err
 				}
 				if distribute {
@@ -57,9 +55,41 @@ the upgrade stays in place: fix the cause and run it again (docs/scaling.md).`,
 	s.databaseFlags(cmd.Flags())
 	s.merchantsFlag(cmd.Flags())
 	cmd.Flags().BoolVar(&distribute, "distribute", false, "distribute the database by merchant over its Citus workers; needs --merchants")
+	cmd.Flags().BoolVar(&rollback, "rollback", false, "replace the payment functions of a newer release")
 	cmd.Flags().BoolVar(&purge, "schedule-purge", false,
 		"let pg_cron purge expired keys from now on; an error where the database does not have it")
 	return cmd
+}
+
+func runMigration(cmd *cobra.Command, conn *pgx.Conn, rollback bool) error {
+	var printing sync.Mutex
+	report := func(message string) {
+		printing.Lock()
+		defer printing.Unlock()
+		cmd.PrintErrln(message)
+	}
+	migrator := migrations.Migrator{Conn: conn, Rollback: rollback, Report: report}
+	before, err := migrator.Upgrade(cmd.Context())
+	if err != nil {
+		return err
+	}
+	switch {
+	case before.IsAhead() && rollback:
+		report(fmt.Sprintf("rolled the payment functions back from revision %d to %d",
+			before.Revision, migrations.Own.Revision))
+	case before.IsAhead():
+		report(fmt.Sprintf("a newer release is installed, and was kept: %v. This payonce runs on it; "+
+			"see docs/upgrading.md#rolling-back", before))
+	case rollback:
+		report("there was nothing to roll back: the database has this release's functions. " +
+			"To go further back, use the earlier release's program")
+	}
+	if err := migrator.Finish(cmd.Context()); err != nil {
+		return fmt.Errorf("%w\nThe servers can run. Run `payonce migrate` again to finish the upgrade", err)
+	}
+	after := max(before.Schema, migrations.Newest)
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "schema version %d (was %d)\n", after, before.Schema)
+	return err
 }
 
 func (s *settings) distribute(cmd *cobra.Command, conn *pgx.Conn) (err error) {

@@ -96,7 +96,7 @@ func (s *proxySettings) proxy(
 		return err
 	}
 	defer stopDatabase()
-	if err := s.checkGuard(ctx, databaseURL); err != nil {
+	if err := s.checkGuard(ctx, databaseURL, log); err != nil {
 		return err
 	}
 	pool, err := s.openPool(ctx, databaseURL)
@@ -130,6 +130,7 @@ func (s *proxySettings) proxy(
 	var running sync.WaitGroup
 	running.Go(func() { guard.Purge(background, pool, s.config.PurgeEvery, log) })
 	running.Go(func() { logHangups(background, hangups, log) })
+	running.Go(func() { s.finishUpgrade(background, databaseURL, log) })
 	defer running.Wait()
 	defer stopBackground()
 	log.InfoContext(ctx, "guarding", "upstream", upstream.Redacted(), "address", listener.Addr().String(),
@@ -149,9 +150,9 @@ func (s *proxySettings) proxy(
 
 // checkGuard checks the database's schema. The proxy accepts either a fully migrated database, or one in which
 // only the guard is installed.
-func (s *proxySettings) checkGuard(ctx context.Context, databaseURL string) error {
+func (s *proxySettings) checkGuard(ctx context.Context, databaseURL string, log *slog.Logger) error {
 	if s.autoMigrate {
-		return s.checkSchema(ctx, databaseURL)
+		return s.checkSchema(ctx, databaseURL, log)
 	}
 	return withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
 		migrated, _, err := migrations.Versions(ctx, conn)
@@ -159,7 +160,7 @@ func (s *proxySettings) checkGuard(ctx context.Context, databaseURL string) erro
 			return err
 		}
 		if migrated > 0 {
-			return s.checkSchema(ctx, databaseURL)
+			return s.checkSchema(ctx, databaseURL, log)
 		}
 		return guard.CheckInstalled(ctx, conn)
 	})

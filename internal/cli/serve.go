@@ -73,7 +73,7 @@ func (s *settings) serve(
 			return err
 		}
 	}
-	if err := s.checkSchema(ctx, url); err != nil {
+	if err := s.checkSchema(ctx, url, log); err != nil {
 		return err
 	}
 	pool, err := server.OpenPool(ctx, url, s.config)
@@ -102,6 +102,7 @@ func (s *settings) serve(
 	background, stopBackground := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { served.Run(background, s.outboxURL != "" || s.merchantsFile != "") })
+	running.Go(func() { s.finishUpgrade(background, url, log) })
 	reloads := hangups
 	if s.merchantsFile == "" {
 		reloads = nil

@@ -35,6 +35,10 @@ const (
 	SchemaOld            Code = "schema_old"
 	SchemaNew            Code = "schema_new"
 	SchemaHidden         Code = "schema_hidden"
+	ReleaseNewer         Code = "release_newer"
+	FunctionsOld         Code = "functions_old"
+	IndexMissing         Code = "index_missing"
+	IndexBuilding        Code = "index_building"
 	RequestsFail         Code = "requests_fail"
 	GuardOld             Code = "guard_old"
 	GuardNew             Code = "guard_new"
@@ -151,6 +155,16 @@ var catalogue = map[Code]explanation{
 		"Run `payonce migrate` with this version of the program."},
 	SchemaNew: {Problem, "A newer version of payonce has migrated the database, and this one may no longer work with it.",
 		"Use the newer version."},
+	ReleaseNewer: {Warning, "A newer release has upgraded the database. This program runs on it, " +
+		"but may not understand what that release has added, such as a new kind of case.",
+		"Finish the deployment of the newer release, or roll it back as docs/upgrading.md describes."},
+	FunctionsOld: {Warning, "An earlier release has installed its SQL functions. Payments work, " +
+		"but without this release's corrections to those functions.",
+		"Stop the servers of the earlier release, then run `payonce migrate` with this version of the program."},
+	IndexMissing: {Warning, "Lists and metrics may read whole tables. Their results are right.",
+		"Run `payonce migrate` over a direct connection. Payments continue while it builds the indexes."},
+	IndexBuilding: {Note, "Lists and metrics may be slow until the build ends. It waits for every older transaction.",
+		"Nothing. The output of `payonce migrate`, or the server's log, says what the build waits for."},
 	SchemaHidden: {Note, "This role may not read the version of the schema.",
 		"Run the doctor as the owner of the schemas, or GRANT SELECT ON public.payonce_schema_version to the role."},
 	RequestsFail: {Problem, "The doctor claimed a key as a request does (and rolled it back), and that failed: requests fail too.",

@@ -102,6 +102,7 @@ func checks() []check {
 		{"guard version", checkGuardVersion, callsGuard},
 		{"a request", checkRequest, callsGuard},
 		{"key table", checkKeyTable, hasGuard},
+		{"indexes", checkIndexes, callsPayments},
 		{"grants", checkGrants, hasGuard},
 		{"keys", checkKeys, callsGuard},
 		{"purge job", checkPurgeJob, callsGuard},

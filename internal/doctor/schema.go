@@ -38,11 +38,16 @@ func checkSchema(ctx context.Context, p *target) ([]Finding, error) {
 	if !*readable {
 		return []Finding{SchemaHidden.newFinding("no right to read %s", migrations.VersionTable)}, nil
 	}
-	var have int32
-	if err := p.conn.QueryRow(ctx, `SELECT version FROM `+migrations.VersionTable).Scan(&have); err != nil {
-		return nil, fmt.Errorf("read the schema's version: %w", err)
+	installed, err := migrations.Inspect(ctx, p.conn)
+	if err != nil {
+		return nil, err
 	}
-	switch {
+	const versions = "the database has %v, this program has %v"
+	switch have := installed.Schema; {
+	case installed.IsAhead():
+		return []Finding{ReleaseNewer.newFinding(versions, installed, migrations.Own)}, nil
+	case installed.HasOlderFunctions():
+		return []Finding{FunctionsOld.newFinding(versions, installed, migrations.Own)}, nil
 	case have < want:
 		return []Finding{SchemaOld.newFinding("the database has schema version %d, this program needs %d", have, want)}, nil
 	case have > want:
@@ -59,6 +64,8 @@ func checkGuardVersion(ctx context.Context, p *target) ([]Finding, error) {
 	switch {
 	case have < guardsql.Version:
 		return []Finding{GuardOld.newFinding("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
+	case slices.ContainsFunc(p.found, func(f Finding) bool { return f.Code == ReleaseNewer }):
+		// That release has brought its own guard.
 	case have > guardsql.Version:
 		return []Finding{GuardNew.newFinding("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
 	}

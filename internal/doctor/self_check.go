@@ -14,6 +14,7 @@ func checksItself(p *target) bool { return callsGuard(p) && p.selfChecks }
 var ownFindings = map[string][]Code{
 	"grants_missing": {RoleWithoutGrants}, "open_to_public": {GrantsTooWide}, "not_purged": {PurgeLate},
 	"purge_job_failing": {PurgeJobInactive}, "fsync_off": {StorageManaged}, "full_page_writes_off": {StorageManaged},
+	"indexes_missing": {IndexBuilding},
 }
 
 // checkInstallation reports what the guard's own check finds, unless an earlier check has reported it.

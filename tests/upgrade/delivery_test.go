@@ -3,16 +3,11 @@
 package upgrade
 
 import (
-	"encoding/json"
-	"fmt"
-	"net/http"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 	"github.com/payonce/payonce/migrations"
@@ -86,54 +81,4 @@ func TestStoredOrdersKeepTheirUndeliverableReason(t *testing.T) {
 		require.NoError(t, migrations.Apply(t.Context(), db.Conn(t)))
 		requireReasons("after the upgrade")
 	})
-}
-
-// Server 0 stays on the release throughout, and gets the provider's webhooks. Server 1 is replaced.
-func TestRefusalBesideAnEarlierServer(t *testing.T) {
-	t.Parallel()
-	earlier := listReleasesWithoutRefusals()
-	r := startReleased(t, earlier[len(earlier)-1])
-	send := func(server int, method, path, body string, status int) (fields map[string]any) {
-		request := call{Method: method, Path: path, Key: body[:min(len(body), 24)], Body: body}
-		got, err := request.send(t.Context(), r.servers[server])
-		require.NoError(t, err)
-		require.Equal(t, status, got.Status, got.Body)
-		require.NoError(t, json.Unmarshal([]byte(got.Body), &fields))
-		return fields
-	}
-	await := func(server int, order, field string, want any) {
-		require.Eventually(t, func() bool {
-			return send(server, http.MethodGet, "/v1/orders/"+order, "", http.StatusOK)[field] == want
-		}, time.Minute, 50*time.Millisecond, "%s of %s", field, order)
-	}
-	charge := send(0, http.MethodPost, "/v1/charges", describeCharge("disputed"), http.StatusCreated)
-	disputed := charge["trade_no"].(string)
-	send(0, http.MethodPost, "/v1/charges", describeCharge("soldout"), http.StatusCreated)
-	require.NoError(t, r.simulator.Act("stripe", disputed, "dispute"))
-	await(0, "disputed", "disputed", 1000.0)
-
-	runCommand(t, r.db, r.newer, "migrate")
-	require.NoError(t, r.running[1].Stop())
-	require.NoError(t, r.start(1, r.newer))
-	await(1, "disputed", "undeliverable_reason", "disputed")
-	await(1, "soldout", "deliverable", true)
-	require.NoError(t, r.simulator.Act("stripe", disputed, "dispute_won"))
-	await(1, "disputed", "deliverable", true)
-
-	require.NoError(t, r.simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "refund", Fault: "error_after"}))
-	send(0, http.MethodPost, "/v1/orders/soldout/refuse", "", http.StatusNotFound)
-	send(1, http.MethodPost, "/v1/orders/soldout/refuse", "", http.StatusOK)
-	await(0, "soldout", "status", "refunded")
-
-	var shipped []string
-	for _, listed := range send(0, http.MethodGet, "/v1/events", "", http.StatusOK)["events"].([]any) {
-		event := listed.(map[string]any)
-		kind := event["kind"]
-		if event["withdrawn_at"] == nil && (kind == "order_confirmation" || kind == "order_deliverable") {
-			shipped = append(shipped, fmt.Sprint(kind, " ", event["order_id"]))
-		}
-	}
-	require.Equal(t, []string{"order_confirmation disputed", "order_deliverable disputed"}, shipped)
-	refunds := slices.DeleteFunc(r.simulator.Ledger(), func(e pspsim.Entry) bool { return e.Kind != "refund" })
-	require.Len(t, refunds, 1)
 }

@@ -3,12 +3,9 @@
 package upgrade
 
 import (
-	"net/http"
 	"slices"
 	"testing"
-	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
@@ -93,47 +90,16 @@ func TestUpgradeOpensTheCasesOfHeldOrders(t *testing.T) {
 	require.Contains(t, read(reasons), "held h-closed yes")
 }
 
-// Both servers stay on 0.8.0. Only the SQL and the commands are new.
-func TestHeldOrderBesideAnEarlierServer(t *testing.T) {
-	t.Parallel()
-	r := startReleased(t, findLastReleaseWithoutHolds())
-	send := func(method, path, key, body string) string {
-		got, err := call{Method: method, Path: path, Key: key, Body: body}.send(t.Context(), r.servers[0])
-		require.NoError(t, err)
-		return got.Body
-	}
-	await := func(path, want string) {
-		require.EventuallyWithT(t, func(c *assert.CollectT) {
-			assert.Contains(c, send(http.MethodGet, path, "", ""), want)
-		}, time.Minute, 50*time.Millisecond)
-	}
-	act := func(args ...string) {
-		runCommand(t, r.db, r.newer, append(args, "--reason", "a mistake", "--actor", "Ann", "--yes")...)
-	}
-	for _, order := range []string{"held", "soldout"} {
-		require.Contains(t, send(http.MethodPost, "/v1/charges", order, describeCharge(order)), `"succeeded"`)
-	}
-	runCommand(t, r.db, r.newer, "migrate")
-	act("orders", "record-repayment", "held", "10.00", "--reference", "T1")
-	act("orders", "reverse-repayment", "held", "--reference", "T1")
-	act("cases", "resolve", queryStrings(t, r.db.Conn(t), "SELECT max(case_id)::text FROM payments.cases")[0])
-	await("/v1/events", `"order_held"`)
-	await("/v1/orders/held", `"undeliverable_reason":"refund_failed"`)
-	act("orders", "deliver", "held")
-	await("/v1/orders/held", `"deliverable":true`)
-	act("orders", "refuse", "soldout")
-	await("/v1/orders/soldout", `"status":"refunded"`)
-}
-
 // In a large table, a migration must leave its index to a concurrent build, which gives the same index.
 func TestLargeTablesAreIndexedAfterTheUpgrade(t *testing.T) {
 	t.Parallel()
 	const indexes = `('payments.outbox_undelivered', 'payments.refusals_owed', 'payments.movements_listed',
-		'payments.movements_listed_back', 'payments.orders_lanes', 'payments.cases_kind', 'payments.cases_opened')`
+		'payments.movements_listed_back', 'payments.orders_lanes', 'payments.cases_kind', 'payments.cases_opened',
+		'payments.movements_automatic_due')`
 	const describe = `SELECT pg_get_indexdef(x.indexrelid) || x.indisvalid FROM pg_index AS x
 		WHERE x.indexrelid::regclass::text IN ` + indexes + ` ORDER BY 1`
 	want := queryStrings(t, pgtest.New(t).Conn(t), describe)
-	require.Len(t, want, 7)
+	require.Len(t, want, 8)
 
 	conn := pgtest.Empty(t).Conn(t)
 	require.NoError(t, findLastReleaseWithoutHolds().Restore(t.Context(), conn))

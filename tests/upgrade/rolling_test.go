@@ -19,7 +19,7 @@ import (
 
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
-	"github.com/payonce/payonce/internal/testkit/testenv"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/tier"
 	"github.com/payonce/payonce/migrations"
 )
@@ -32,6 +32,9 @@ var (
 // oldestWorkingSchema identifies the oldest release whose running servers keep working after the current version has
 // migrated their database. You may raise this number, but never above the schema of the previous release.
 const oldestWorkingSchema = 18
+
+// lastSchemaWithoutRevision is that of 0.9.0. The releases up to that one start on no newer schema.
+const lastSchemaWithoutRevision = 36
 
 // listReleasesToRun returns the releases whose programs are built and run. Each change runs only the newest.
 func listReleasesToRun(includes func(isForEachChange bool) bool) (selected []Release) {
@@ -82,8 +85,11 @@ func rollingRestart(t *testing.T, release Release) {
 	}
 	for i := range r.running {
 		require.NoError(t, r.running[i].Stop())
-		if release.Schema < int(migrations.Newest) {
+		if release.Schema < int(migrations.Newest) && release.Schema <= lastSchemaWithoutRevision {
 			require.ErrorContains(t, r.start(i, r.released), "a newer payonce has migrated the database")
+		} else if release == Releases[len(Releases)-1] {
+			require.NoError(t, r.start(i, r.released), "the previous release starts on this one's database")
+			require.NoError(t, r.running[i].Stop())
 		}
 		require.NoError(t, r.start(i, r.newer))
 		time.Sleep(*rollFor / 8)
@@ -91,12 +97,7 @@ func rollingRestart(t *testing.T, release Release) {
 	close()
 	everybody.Wait()
 
-	require.Empty(t, r.faults)
-	for _, first := range r.stored {
-		again, err := first.send(t.Context(), r.servers[rand.IntN(2)])
-		require.NoError(t, err)
-		require.Equal(t, first.Answer, again, first.Key)
-	}
+	r.requireReplays()
 	charged := map[string]int{}
 	for _, entry := range r.simulator.Ledger() {
 		if entry.Kind == "charge" {
@@ -134,16 +135,20 @@ type rolling struct {
 // startReleased starts two servers of the released version.
 func startReleased(t *testing.T, release Release, environment ...string) *rolling {
 	t.Helper()
+	db, released := pgtest.Empty(t), releasedProgram(t, release)
+	require.Contains(t, runCommand(t, db, released, "migrate"), fmt.Sprintf("schema version %d ", release.Schema))
+	return startRolling(t, db, released, servertest.Build(t), environment...)
+}
+
+// startRolling starts two servers of the program that has migrated the database.
+func startRolling(t *testing.T, db *pgtest.DB, released, newer string, environment ...string) *rolling {
+	t.Helper()
 	dir := folder(t)
 	r := &rolling{
-		t: t, db: pgtest.Empty(t), released: releasedProgram(t, release), options: make([]demoenv.ServerOptions, 2),
+		t: t, db: db, released: released, newer: newer, options: make([]demoenv.ServerOptions, 2),
 		again: []int{http.StatusServiceUnavailable, http.StatusConflict}, environment: environment,
 	}
-	var err error
-	r.newer, err = testenv.Build(t.Context(), dir)
-	require.NoError(t, err)
-	require.Contains(t, runCommand(t, r.db, r.released, "migrate"), fmt.Sprintf("schema version %d ", release.Schema))
-	_, err = r.db.Conn(t).Exec(t.Context(), "SELECT payments.create_api_key(sha256($1), 'shop')", []byte(apiKey))
+	_, err := r.db.Conn(t).Exec(t.Context(), "SELECT payments.create_api_key(sha256($1), 'shop')", []byte(apiKey))
 	require.NoError(t, err)
 
 	keys, err := simulatorKeys()
@@ -165,16 +170,34 @@ func startReleased(t *testing.T, release Release, environment ...string) *rollin
 	return r
 }
 
-// start starts a program as server number i.
-func (r *rolling) start(i int, program string) error {
-	r.options[i].Binary = program
-	r.options[i].Environment = append(r.simulator.Environment(r.servers[i]), "PAYONCE_DATABASE_URL="+r.db.AppURL)
+// start starts a program as server number i. With --auto-migrate, it connects as the owner.
+func (r *rolling) start(i int, program string, flags ...string) error {
+	url := r.db.AppURL
+	if slices.Contains(flags, "--auto-migrate") {
+		url = r.db.URL
+	}
+	r.options[i].Binary, r.options[i].Args = program, append([]string{"serve"}, flags...)
+	r.options[i].Environment = append(r.simulator.Environment(r.servers[i]), "PAYONCE_DATABASE_URL="+url)
 	r.options[i].Environment = append(r.options[i].Environment, r.environment...)
 	var err error
 	r.running[i], err = demoenv.NewServer(r.t.Context(), r.options[i])
 	require.NoError(r.t, err)
 	r.t.Cleanup(r.running[i].Kill)
 	return r.running[i].Start(r.t.Context())
+}
+
+// requireReplays requires that every request so far got its status, and that every key replays its response.
+func (r *rolling) requireReplays() {
+	r.t.Helper()
+	r.mu.Lock()
+	faults, stored := slices.Clone(r.faults), slices.Clone(r.stored)
+	r.mu.Unlock()
+	require.Empty(r.t, faults)
+	for _, first := range stored {
+		again, err := first.send(r.t.Context(), r.servers[rand.IntN(2)])
+		require.NoError(r.t, err)
+		require.Equal(r.t, first.Answer, again, first.Key)
+	}
 }
 
 func describeCharge(order string) string {
@@ -198,8 +221,8 @@ func (r *rolling) shop(ctx, open context.Context, client int) {
 }
 
 // insist sends a request to random servers until it gets a response that does not ask for a retry. If that response
-// does not have the wanted status, it is added to r.faults.
-func (r *rolling) insist(ctx context.Context, method, path, key string, want int, body string) {
+// does not have the wanted status, it is added to r.faults. It returns the response's body.
+func (r *rolling) insist(ctx context.Context, method, path, key string, want int, body string) string {
 	c := call{Method: method, Path: path, Key: key, Body: body}
 	asked := time.Now()
 	defer func() {
@@ -226,6 +249,7 @@ func (r *rolling) insist(ctx context.Context, method, path, key string, want int
 		} else if key != "" {
 			r.stored = append(r.stored, c)
 		}
-		return
+		return got.Body
 	}
+	return ""
 }
