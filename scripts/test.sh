@@ -164,7 +164,8 @@ citus)
     cat $excluded
     names=$(awk '/^Test/ { print $1 }' $excluded | paste -s -d '|' -)
     if [ $# = 0 ]; then
-        PAYONCE_TEST_SOURCE=citus run_tests -tags slow,citus -run 'OnCitus$' ./migrations ./tests/packages/conformance || failed=1
+        PAYONCE_TEST_SOURCE=citus run_tests -tags slow,citus -run 'OnCitus$' \
+            ./migrations ./tests/upgrade ./tests/packages/conformance || failed=1
         PAYONCE_TEST_SOURCE=citus scripts/test.sh matrix || failed=1
         set -- ./tests/payments/{sharding,paymentapi} ./internal/{api,guard,operator,outbox,reconciliation,console}
     fi

@@ -1,0 +1,160 @@
+//go:build slow
+
+package upgrade
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"net/url"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
+)
+
+// The owner of the schemas is no superuser.
+func TestRollbackToTheLastRelease(t *testing.T) {
+	t.Parallel()
+	rollBackToTheLastRelease(t, createOwnedDatabase(t))
+}
+
+func rollBackToTheLastRelease(t *testing.T, db *pgtest.DB, firstFlags ...string) {
+	released := releasedProgram(t, Releases[len(Releases)-1])
+	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
+	d := startDeployment(t, db, released, servertest.Build(t))
+
+	d.upgrade()
+	d.restart(0, d.released)
+	require.Equal(t, d.newFunctions, d.readFunctions())
+	d.handOver(true)
+
+	d.restart(0, d.released, "--auto-migrate")
+	require.Subset(t, d.readFunctions(), d.oldFunctions, "0.9.0 reinstalls its functions")
+	d.restart(1, d.newer)
+	require.Contains(t, d.running[1].ReadLog(), "the database has the functions of an earlier release")
+	require.Equal(t, []string{"functions_old warning"}, d.examine(d.newer))
+	d.handOver(true)
+
+	d.restart(1, d.newer, "--auto-migrate")
+	require.Equal(t, d.newFunctions, d.readFunctions())
+	d.handOver(true)
+
+	d.restart(1, d.released)
+	d.runPrinted("rollback to 0.9.0", d.released)
+	d.requireRolledBack()
+	d.upgradeAgain()
+}
+
+// createOwnedDatabase returns an empty database whose URL is that of an owner who is no superuser.
+func createOwnedDatabase(t *testing.T) *pgtest.DB {
+	db, owner := pgtest.Empty(t), "owner_"+strings.ToLower(rand.Text())
+	conn := db.Conn(t)
+	pgtest.RunScript(t, conn, "CREATE ROLE "+owner+" LOGIN PASSWORD 'owner';"+
+		"ALTER DATABASE "+conn.Config().Database+" OWNER TO "+owner)
+	address, err := url.Parse(db.URL)
+	require.NoError(t, err)
+	address.User = url.UserPassword(owner, "owner")
+	return &pgtest.DB{URL: address.String(), AppURL: db.AppURL}
+}
+
+// deployment replaces two servers and their SQL functions under traffic. Server 0 gets the providers' webhooks.
+type deployment struct {
+	*traffic
+
+	oldFunctions, newFunctions []string
+}
+
+func startDeployment(t *testing.T, db *pgtest.DB, older, newer string) *deployment {
+	d := &deployment{traffic: startTraffic(startRolling(t, db, older, newer))}
+	d.oldFunctions = d.readFunctions()
+	d.handOver(true)
+	return d
+}
+
+func (d *deployment) readFunctions() []string {
+	conn := d.db.Conn(d.t)
+	defer func() { _ = conn.Close(d.t.Context()) }()
+	return queryStrings(d.t, conn, `SELECT p.oid::regprocedure || md5(pg_get_functiondef(p.oid) || p.proacl::text)
+		FROM pg_proc AS p WHERE p.pronamespace IN ('guard'::regnamespace, 'payments'::regnamespace) ORDER BY 1`)
+}
+
+// runPrinted runs a command of the manual, with the given program as payonce.
+func (d *deployment) runPrinted(mark, program string) string {
+	page, err := os.ReadFile("../../docs/upgrading.md")
+	require.NoError(d.t, err)
+	block := regexp.MustCompile("(?s)<!-- " + mark + " -->\\s*```sh(.*?)```").FindSubmatch(page)
+	require.NotNil(d.t, block, mark)
+	shell := exec.CommandContext(d.t.Context(), "sh", "-ec", `payonce() { "$0" "$@"; }`+string(block[1]), program)
+	shell.Env = append(os.Environ(), "OWNER_DATABASE_URL="+d.db.URL)
+	output, err := shell.CombinedOutput()
+	require.NoError(d.t, err, "%s", output)
+	return string(output)
+}
+
+func (d *deployment) restart(server int, program string, flags ...string) {
+	d.t.Helper()
+	require.NoError(d.t, d.running[server].Stop())
+	require.NoError(d.t, d.start(server, program, flags...))
+}
+
+func (d *deployment) examine(program string) []string { return examine(d.t, d.db, program) }
+
+// examine returns the code and severity of the doctor's findings about what is installed.
+func examine(t *testing.T, db *pgtest.DB, program string) (found []string) {
+	t.Helper()
+	// The doctor always fails here, because the test servers have fsync off.
+	output, _ := exec.CommandContext(t.Context(), program, "doctor", "--json", "--database-url", db.AppURL).Output()
+	var report struct {
+		Findings []struct{ Code, Severity string }
+	}
+	require.NoError(t, json.Unmarshal(output, &report), "%s", output)
+	for _, finding := range report.Findings {
+		subject, _, _ := strings.Cut(finding.Code, "_")
+		if slices.Contains(strings.Fields("check schema release functions index guard grants role requests"), subject) {
+			found = append(found, finding.Code+" "+finding.Severity)
+		}
+	}
+	return found
+}
+
+// upgrade leaves server 0 on the older release.
+func (d *deployment) upgrade() {
+	d.runPrinted("upgrade", d.newer)
+	d.newFunctions = d.readFunctions()
+	require.NotEqual(d.t, d.oldFunctions, d.newFunctions)
+	require.Empty(d.t, d.examine(d.newer))
+	d.restart(1, d.newer)
+	d.handOver(true)
+}
+
+// requireRolledBack allows the functions that only the newer release has. They stay, and nothing calls them.
+func (d *deployment) requireRolledBack() {
+	require.Subset(d.t, d.readFunctions(), d.oldFunctions)
+	d.restart(0, d.released)
+	require.Empty(d.t, d.examine(d.released))
+	d.handOver(true)
+	d.requireSales()
+}
+
+func (d *deployment) upgradeAgain() {
+	d.restart(0, d.newer, "--auto-migrate")
+	d.restart(1, d.newer)
+	require.Equal(d.t, d.newFunctions, d.readFunctions())
+	require.Empty(d.t, d.examine(d.newer))
+	d.handOver(false)
+	d.stop()
+	sales, entries := d.requireSales(), 0
+	for _, s := range sales {
+		entries += 1 + int(min(s.refunded, 1))
+	}
+	require.Len(d.t, d.simulator.Ledger(), entries, "no money moved for anything else")
+	d.t.Logf("%d orders, %d entries in the ledger, %d responses, of which %d asked for a retry",
+		len(sales), entries, d.answers.Load(), d.busy.Load())
+}
