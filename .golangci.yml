@@ -161,11 +161,11 @@ linters:
       # The test apps take each context from the request, which contextcheck cannot follow into a closure.
       - linters: [contextcheck]
         path: (tests/packages/(conformance/(apps|released)|matrix/apps)|clients/go/internal/integration)/
-      # The checkout stays as the manual of 0.8.0 printed it.
+      # A checkout stays as its release's manual printed it.
       - linters: [errcheck]
-        path: released/v0\.8\.0/go/checkout\.go$
+        path: released/v[0-9.]+/go/checkout\.go$
       - linters: [gosec]
-        path: released/v0\.8\.0/go/checkout\.go$
+        path: released/v[0-9.]+/go/checkout\.go$
         text: G104
       # Tests use fixed weak secrets, start programs by variable paths and read files that they made.
       - linters: [gosec]

@@ -8,7 +8,7 @@ cache=$(clients/java/install-needs.sh path)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 git ls-files --cached --others --exclude-standard 'clients/*.java' 'tests/packages/*.java' ':!clients/java/IdempotencyGuard.java' \
-    ':!*/Contract.java' ':!*/released/v0.8.0/java/Checkout.java' |
+    ':!*/Contract.java' ':!*/released/v*/java/Checkout.java' |
     xargs java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$(cat "$cache/checkstyle.classpath")" \
         com.puppycrawl.tools.checkstyle.Main -c clients/java/checkstyle.xml
 javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -Xlint:all,-classfile,-path -Werror -d "$work" \

@@ -165,7 +165,8 @@ func (a *stripeAPI) confirm(r stripeRequest, declined bool) answer {
 		return *refused
 	}
 	types := cmp.Or(r.typesParameter(), i.typesParameter())
-	if problem := r.checkReturn(types == "", i.Get("automatic_payment_methods[allow_redirects]")); problem != nil {
+	redirects := i.Get("automatic_payment_methods[allow_redirects]")
+	if problem := r.checkConfirmation(types == "", redirects); problem != nil {
 		return stripeFailure(http.StatusBadRequest, *problem)
 	}
 	if missing := a.checkIDs(r.stripeParams); missing != nil {

@@ -143,10 +143,11 @@ func (p stripeParams) checkMetadata() *stripeError {
 
 func (p stripeParams) checkConfirming(types []string) *stripeError {
 	if p.confirms() {
-		return p.checkReturn(len(types) == 0, p.Get("automatic_payment_methods[allow_redirects]"))
+		return p.checkConfirmation(len(types) == 0, p.Get("automatic_payment_methods[allow_redirects]"))
 	}
 	for _, name := range stripeOnlyConfirming {
-		if p.Get(name) != "" {
+		// Stripe accepts off_session=false without confirm: see the test cassettes of github.com/antiwork/gumroad.
+		if p.Get(name) != "" && (name != "off_session" || p.Get(name) != "false") {
 			return stripeInvalid(name, "", "You can only use "+name+" with confirm=true.")
 		}
 	}
@@ -163,10 +164,18 @@ func (p stripeParams) checkURLs() *stripeError {
 	return nil
 }
 
-// checkReturn requires a return_url for an intent with automatic payment methods, because some of those methods
-// redirect the buyer (docs.stripe.com/api/payment_intents/confirm#confirm_payment_intent-return_url).
-func (p stripeParams) checkReturn(automatic bool, redirects string) *stripeError {
-	if !automatic || redirects == "never" || p.Get("return_url") != "" {
+// checkConfirmation applies the rules of docs.stripe.com/changelog/2023-08-16/automatic-payment-methods. They hold
+// whether an intent asks for automatic payment methods, or has them by default:
+//   - error_on_requires_action is refused, even with allow_redirects=never. See also
+//     github.com/activemerchant/active_merchant/issues/4671.
+//   - A return_url is required, because some methods redirect the buyer. The exceptions are allow_redirects=never and
+//     off_session=true. The test cassettes of github.com/spree/spree_stripe record both.
+func (p stripeParams) checkConfirmation(automatic bool, redirects string) *stripeError {
+	if automatic && p.Get("error_on_requires_action") == "true" {
+		return stripeInvalid("error_on_requires_action", "",
+			"error_on_requires_action cannot be used with the payment methods of your Dashboard.")
+	}
+	if !automatic || redirects == "never" || p.isOffSession() || p.Get("return_url") != "" {
 		return p.checkURLs()
 	}
 	return stripeInvalid("return_url", "", "This PaymentIntent accepts the payment methods of your Dashboard, some of which "+

@@ -1,6 +1,7 @@
 package pspsim_test
 
 import (
+	"encoding/json"
 	"net/http"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/stripe/stripe-go/v85/webhook"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/rig/apiclient"
 )
 
 // The simulator rejects what Stripe's documentation says Stripe rejects. The requests are
@@ -91,6 +93,46 @@ func TestStripeWantsAReturnAddress(t *testing.T) {
 	require.NoError(t, err)
 	_, err = client.V1PaymentIntents.Confirm(t.Context(), made.ID, nil)
 	require.NoError(t, err)
+}
+
+// stripe_rules.go names the source of each result.
+func TestStripeRulesOfAConfirmation(t *testing.T) {
+	t.Parallel()
+	f := setup(t, pspsim.Options{Quiet: true})
+	api := apiclient.Client{URL: f.url, APIKey: f.keys.StripeSecretKey, Header: apiclient.Form}
+	const (
+		intent      = "amount=100&currency=usd&payment_method=pm_card_visa"
+		noRedirects = "&automatic_payment_methods[enabled]=true&automatic_payment_methods[allow_redirects]=never"
+		strict      = "&error_on_requires_action=true"
+	)
+	for _, test := range []struct{ create, confirm, refused string }{
+		{noRedirects, "", ""},
+		{noRedirects, strict, "error_on_requires_action"},
+		{"", strict + "&return_url=https://shop.example/", "error_on_requires_action"},
+		{"", strict + "&off_session=true", "error_on_requires_action"},
+		{"&payment_method_types[]=card", strict, ""},
+		{"", "&off_session=true", ""},
+		{"", "&off_session=false", "return_url"},
+	} {
+		earlier := len(f.sim.Ledger())
+		var created struct{ ID string }
+		got := api.Post(t.Context(), "/v1/payment_intents", "", intent+test.create)
+		require.NoError(t, json.Unmarshal([]byte(got.Body), &created), got)
+		for path, body := range map[string]string{
+			"/v1/payment_intents":                            intent + test.create + "&confirm=true" + test.confirm,
+			"/v1/payment_intents/" + created.ID + "/confirm": strings.TrimPrefix(test.confirm, "&"),
+		} {
+			if got = api.Post(t.Context(), path, "", body); test.refused != "" {
+				require.Equal(t, http.StatusBadRequest, got.Status, test)
+				require.Regexp(t, `"param": ?"`+test.refused+`"`, got.Body, test)
+			}
+		}
+		require.Len(t, f.sim.Ledger()[earlier:], map[bool]int{true: 2}[test.refused == ""], test)
+	}
+	for value, status := range map[string]int{"false": http.StatusOK, "true": http.StatusBadRequest} {
+		got := api.Post(t.Context(), "/v1/payment_intents", "", intent+"&off_session="+value)
+		require.Equal(t, status, got.Status, "off_session=%s without confirm: %s", value, got)
+	}
 }
 
 func TestStripeAmericanExpressTakesNineDigits(t *testing.T) {

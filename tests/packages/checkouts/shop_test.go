@@ -85,34 +85,51 @@ func (s *shop) ageObjects(stripe http.Handler) http.HandlerFunc {
 	}
 }
 
-// startPython serves the code of a checkout's page, with the Stripe client of a tutorial.
-func (s *shop) startPython(t *testing.T, page, tutorial string) {
-	client := strings.NewReplacer("http://127.0.0.1:9090", s.stripeURL,
+// readClient returns the Stripe client that the manual prints.
+func readClient(t *testing.T, language string) string {
+	if language == "python" {
+		return joinBlocks(t, readFile(t, "docs/tutorial-guard.md"), "file provider.py", "python")
+	}
+	return joinBlocks(t, readFile(t, "clients/node/docs/stripe.md"), "", "js")
+}
+
+func (s *shop) start(t *testing.T, language string) {
+	fence := map[string]string{"python": "python", "node": "js"}[language]
+	s.serve(t, language, joinBlocks(t, readPage(t, language), "", fence), readClient(t, language))
+}
+
+// serve runs the code of a checkout with the code of a Stripe client.
+func (s *shop) serve(t *testing.T, language, checkout, client string) {
+	if language == "python" {
+		s.servePython(t, checkout, client)
+	} else {
+		s.serveNode(t, checkout, client)
+	}
+}
+
+func (s *shop) servePython(t *testing.T, checkout, client string) {
+	settings := strings.NewReplacer("http://127.0.0.1:9090", s.stripeURL,
 		"keys/stripe-secret-key.txt", writeFiles(t, map[string]string{"key": s.key})+"/key")
 	folder := writeFiles(t, map[string]string{
-		"checkout.py": joinBlocks(t, page, "", "python"),
-		"provider.py": client.Replace(joinBlocks(t, tutorial, "file provider.py", "python")),
+		"checkout.py": checkout,
+		"provider.py": settings.Replace(client),
 		"main.py":     readFile(t, "tests/packages/matrix/pages/python/main.py"),
 	})
 	s.server = s.startServer(t, append(findPython(t, "tests/payments/shops/install-needs.sh"), folder+"/main.py"))
 }
 
-func (s *shop) start(t *testing.T, language string) {
-	if language == "python" {
-		s.startPython(t, readPage(t, language), readFile(t, "docs/tutorial-guard.md"))
-		return
-	}
+func (s *shop) serveNode(t *testing.T, checkout, client string) {
 	folder := writeFiles(t, map[string]string{
-		"checkout.mjs": joinBlocks(t, readPage(t, language), "", "js"),
-		"provider.mjs": joinBlocks(t, readFile(t, "clients/node/docs/stripe.md"), "", "js"),
+		"checkout.mjs": checkout,
+		"provider.mjs": client,
 		"main.mjs":     readFile(t, "tests/packages/matrix/pages/node/main.mjs"),
 	})
 	modules := run(t, "scripts/npm-packages.sh", "tests/packages/conformance")
-	client, err := filepath.Abs(root + "/clients/node")
+	payonce, err := filepath.Abs(root + "/clients/node")
 	require.NoError(t, err)
 	require.NoError(t, os.Mkdir(folder+"/node_modules", 0o750)) // import ignores NODE_PATH
 	for name, path := range map[string]string{
-		"express": modules + "/express", "pg": modules + "/pg", "payonce": client,
+		"express": modules + "/express", "pg": modules + "/pg", "payonce": payonce,
 		"stripe": run(t, "scripts/npm-packages.sh", "examples/payouts") + "/stripe",
 	} {
 		require.NoError(t, os.Symlink(path, folder+"/node_modules/"+name))

@@ -15,7 +15,10 @@ import (
 	"github.com/payonce/payonce/internal/rig/apiclient"
 )
 
-const visa, poorCard = "pm_card_visa", "pm_card_chargeDeclinedInsufficientFunds"
+const (
+	visa, poorCard = "pm_card_visa", "pm_card_chargeDeclinedInsufficientFunds"
+	secureCard     = "pm_card_authenticationRequired" // its bank demands 3-D Secure
+)
 
 var (
 	ordered  = ending{charges: 1, orders: 1}
@@ -36,7 +39,7 @@ func TestCheckoutsWithStripe(t *testing.T) {
 				{"saved card", paySavedCard}, {"declines", declineCards}, {"refused card", refuseCards},
 				{"unfinished intents", findUnfinishedIntents}, {"disputes", endDisputes}, {"two tabs", payInTwoTabs},
 				{"responses", listResponses}, {"staff", recordByHand}, {"failing refund", failRefunds},
-				{"busy day", declineOnBusyDay},
+				{"busy day", declineOnBusyDay}, {"repeated calls", repeatCalls}, {"last item", buyLastItem},
 			} {
 				t.Run(scenario.name, func(t *testing.T) {
 					defer s.exec(t, "DELETE FROM guard.idempotency_keys; DELETE FROM refunds") // what a failure left
@@ -63,23 +66,47 @@ func paySavedCard(t *testing.T, s *shop) {
 }
 
 func declineCards(t *testing.T, s *shop) {
-	for card, reason := range map[string]string{
-		poorCard: "insufficient_funds", "pm_card_authenticationRequired": "authentication_required",
-	} {
+	for _, card := range []string{poorCard, secureCard} {
 		p := s.placeOrder(t, card)
 		require.Equal(t, "402 unpaid", p.pay("pay"))
 		require.False(t, p.findIntent().Payable, "the intent is canceled before the response")
-		require.Regexp(t, `Stripe declined \w{20}: `+reason, s.server.ReadLog())
 		require.NoError(t, s.stripe.SetStripeCard(p.card, visa))
 		require.Equal(t, "201 ordered", p.pay("again"))
 		require.Equal(t, ordered, p.settle())
 	}
+	require.Regexp(t, `Stripe declined \w{20}: insufficient_funds`, s.server.ReadLog())
 
-	p := s.placeOrder(t, poorCard)
-	p.arm("close", "error_before")
-	require.Equal(t, "500", p.pay("pay"), "an intent that is not canceled is no decline")
-	require.Zero(t, p.settle())
-	require.Equal(t, "402 unpaid", p.pay("pay"))
+	for _, card := range []string{poorCard, secureCard} {
+		p := s.placeOrder(t, card)
+		p.arm("close", "error_before")
+		require.Equal(t, "500", p.pay("pay"), "an intent that is not canceled is no decline")
+		require.Zero(t, p.settle())
+		require.Equal(t, "402 unpaid", p.pay("pay"))
+	}
+}
+
+// repeatCalls makes a retry's look-up miss the first call, so that the client repeats that call. Stripe then replays
+// its first response, in which a canceled intent is still open.
+func repeatCalls(t *testing.T, s *shop) {
+	defer s.beforeCall.Store(nil)
+	for card, want := range map[string]string{visa: "201 ordered", poorCard: "402 unpaid", secureCard: "402 unpaid"} {
+		for _, op := range []string{"charge", map[bool]string{true: "query", false: "close"}[card == visa]} {
+			p := s.placeOrder(t, card)
+			p.arm(op, map[bool]string{true: "drop_after", false: "error_after"}[op == "charge"])
+			first := p.pay("pay")
+			require.Contains(t, []string{"500", want}, first) // Node.js's SDK itself repeats a call that was cut
+			s.beforeCall.Store(new(func(r *http.Request) {
+				if r.URL.Path == "/v1/payment_intents" && r.Method == http.MethodGet {
+					r.URL.RawQuery = "created[lte]=1"
+				}
+			}))
+			p.pass(time.Minute)
+			require.Equal(t, want, p.pay("pay"), "%s, after a fault in %s", card, op)
+			s.beforeCall.Store(nil)
+			require.False(t, p.findIntent().Payable)
+			require.Equal(t, map[string]ending{visa: ordered}[card], p.settle())
+		}
+	}
 }
 
 func refuseCards(t *testing.T, s *shop) {
@@ -113,7 +140,7 @@ func (p *purchase) createIntent(parameters string) {
 }
 
 func findUnfinishedIntents(t *testing.T, s *shop) {
-	p := s.placeOrder(t, "pm_card_authenticationRequired")
+	p := s.placeOrder(t, secureCard)
 	p.createIntent("&confirm=true")
 	p.pass(time.Minute)
 	require.Equal(t, "402 unpaid", p.pay("pay"), "it requires an action")
@@ -164,6 +191,17 @@ func payInTwoTabs(t *testing.T, s *shop) {
 	close(proceed)
 	require.ElementsMatch(t, []string{"201 ordered", "409 unavailable"}, []string{<-responses, <-responses})
 	require.Equal(t, ordered, p.settle())
+}
+
+// buyLastItem shows the manual's limit on stock: the item is sold while a buyer's charge is on its way.
+func buyLastItem(t *testing.T, s *shop) {
+	p := s.placeOrder(t, visa)
+	s.beforeCall.Store(new(func(*http.Request) {
+		s.beforeCall.Store(nil)
+		p.sellOut()
+	}))
+	require.Equal(t, "409 refunded", p.pay("pay"))
+	require.Equal(t, returned, p.settle())
 }
 
 // listResponses follows a payment that stays pending for a day. The manual's table must have each response.
@@ -310,7 +348,8 @@ func TestAPaidKeyInDoubtSurvivesTheChangeOfClient(t *testing.T) {
 	for _, language := range languages {
 		t.Run(language, func(t *testing.T) {
 			s := newShop(t, joinBlocks(t, oldPage, "", "sql"))
-			s.startPython(t, oldPage, oldTutorial)
+			s.servePython(t, joinBlocks(t, oldPage, "", "python"),
+				joinBlocks(t, oldTutorial, "file provider.py", "python"))
 			var purchases []*purchase
 			for range 2 {
 				p := s.placeOrder(t, visa)
@@ -320,7 +359,7 @@ func TestAPaidKeyInDoubtSurvivesTheChangeOfClient(t *testing.T) {
 				purchases = append(purchases, p)
 			}
 			s.server.Kill()
-			s.exec(t, joinBlocks(t, readFile(t, "docs/reconciling.md"), "upgrade", "sql"))
+			s.exec(t, joinBlocks(t, readFile(t, "docs/earlier-releases.md"), "upgrade", "sql"))
 			s.exec(t, listBlocks(t, readPage(t, language), "", "sql")[1])
 			s.start(t, language)
 

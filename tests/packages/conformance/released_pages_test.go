@@ -14,36 +14,52 @@ import (
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 	"github.com/payonce/payonce/internal/testkit/ledgerpsp"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
-var printedCheckouts = releasedPrograms{
-	folder: "released/v0.8.0/", commit: clientapps.PagesRelease,
-	node: "format8.mjs", python: "format8:app", java: "shop.Format8Application",
+var printedCheckouts = map[string]releasedPrograms{
+	"0.8.0": {
+		folder: "released/v0.8.0/", commit: clientapps.PagesRelease,
+		node: "format8.mjs", python: "format8:app", java: "shop.Format8Application",
+	},
+	"0.9.0": {
+		folder: "released/v0.9.0/", commit: "24235081",
+		node: "format9.mjs", python: "format9:app", java: "shop.Format9Application",
+	},
 }
 
-// TestReleasedPages runs the checkouts that the manual of 0.8.0 printed, with that release's package and with the
+// TestReleasedPages runs the checkouts that each release's manual printed, with that release's package and with the
 // current one, both on the current SQL. Each build finishes the purchases that the other has begun.
 func TestReleasedPages(t *testing.T) {
 	t.Parallel()
 	for _, language := range []string{"go", "node", "python", "java"} {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
-			ledger := &ledgerpsp.Ledger{}
-			psp := httptest.NewServer(ledger)
-			t.Cleanup(psp.Close)
-			s := target{log: createLog(t)}
-			s.install(t, pgtest.Empty(t))
-			s.exec(t, "DROP TABLE orders;"+readFile(t, printedCheckouts.folder+"shop.sql"))
-			for name, pair := range printedCheckouts.startPairs(t, s, language, psp) {
-				for scenario, check := range map[string]func(*pagePurchase){
-					"success": (*pagePurchase).pay, "decline": (*pagePurchase).decline,
-					"retry": (*pagePurchase).retry, "reconciler": (*pagePurchase).leave,
-					"sold out": (*pagePurchase).sellOut, "navigation": (*pagePurchase).navigate,
-				} {
-					t.Run(name+"/"+scenario, func(t *testing.T) { check(placePageOrder(t, pair, ledger)) })
+			for version, programs := range printedCheckouts {
+				// The fault matrix runs today's pages for each change, and those of 0.9.0 hardly differ from them.
+				if tier.Includes(version == "0.8.0") {
+					t.Run(version, func(t *testing.T) { programs.checkPages(t, language) })
 				}
 			}
 		})
+	}
+}
+
+func (r releasedPrograms) checkPages(t *testing.T, language string) {
+	ledger := &ledgerpsp.Ledger{}
+	psp := httptest.NewServer(ledger)
+	t.Cleanup(psp.Close)
+	s := target{log: createLog(t)}
+	s.install(t, pgtest.Empty(t))
+	s.exec(t, "DROP TABLE orders;"+readFile(t, r.folder+"shop.sql"))
+	for name, pair := range r.startPairs(t, s, language, psp) {
+		for scenario, check := range map[string]func(*pagePurchase){
+			"success": (*pagePurchase).pay, "decline": (*pagePurchase).decline,
+			"retry": (*pagePurchase).retry, "reconciler": (*pagePurchase).leave,
+			"sold out": (*pagePurchase).sellOut, "navigation": (*pagePurchase).navigate,
+		} {
+			t.Run(name+"/"+scenario, func(t *testing.T) { check(placePageOrder(t, pair, ledger)) })
+		}
 	}
 }
 
@@ -63,7 +79,7 @@ func placePageOrder(t *testing.T, pair [2]*target, ledger *ledgerpsp.Ledger) *pa
 	var placed struct{ Order string }
 	require.NoError(t, json.Unmarshal([]byte(p.first.expect(t, order, "201").body), &placed))
 	p.payment = p.payment.withPath("/orders/"+placed.Order+"/pay").with("X-User", "alice").
-		withBody(fmt.Sprintf(`{"card":%q}`, p.payment.id))
+		with("X-Customer", "cus_shop").withBody(fmt.Sprintf(`{"card":%q}`, p.payment.id))
 	return p
 }
 
