@@ -26,8 +26,10 @@ type officialAccount struct {
 const (
 	openIDCookie = "tea_openid"
 	stateCookie  = "tea_wechat_state"
-	// noOpenID is the cookie's value for a minute after a failure, so that the page opens instead of redirecting again.
+	// noOpenID is the cookie's value for a minute after two failures, so that the page opens instead of redirecting.
 	noOpenID = "!"
+	// secondTry begins the state of the request that follows a failure. rand.Text has no lower-case letters.
+	secondTry = "again"
 )
 
 // The cookie needs no signature, because an openid grants nothing here: it only names who may pay.
@@ -51,7 +53,11 @@ func (a officialAccount) needsOpenID(r *http.Request) bool {
 
 // requestCode redirects to WeChat, which redirects to receiveCode. With the scope snsapi_base, the buyer sees nothing.
 func (a officialAccount) requestCode(w http.ResponseWriter, r *http.Request) {
-	state, callback := rand.Text(), url.URL{Scheme: "http", Host: r.Host, Path: "/wechat"}
+	a.requestCodeWithState(w, r, rand.Text())
+}
+
+func (a officialAccount) requestCodeWithState(w http.ResponseWriter, r *http.Request, state string) {
+	callback := url.URL{Scheme: "http", Host: r.Host, Path: "/wechat"}
 	if usesTLS(r) {
 		callback.Scheme = "https"
 	}
@@ -77,6 +83,10 @@ func (a officialAccount) receiveCode(w http.ResponseWriter, r *http.Request) {
 			setCookie(w, r, openIDCookie, openID, 0)
 		} else {
 			log.Print("get an openid: ", err)
+			if !strings.HasPrefix(state.Value, secondTry) { // a reload may have used the code, and lost its response
+				a.requestCodeWithState(w, r, secondTry+rand.Text())
+				return
+			}
 			setCookie(w, r, openIDCookie, noOpenID, time.Minute)
 		}
 	}

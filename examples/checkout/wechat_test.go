@@ -136,6 +136,34 @@ func TestACodeCountsOnceAndOnlyInItsOwnBrowser(t *testing.T) {
 	}
 }
 
+// The callback is loaded twice, and only the second response reaches the browser.
+func TestAUsedCodeIsReplacedOnce(t *testing.T) {
+	t.Parallel()
+	s := open(t)
+	for lost, want := range map[int]string{1: `"state":"jsapi"`, 100: `"state":"browser"`} {
+		header := http.Header{"User-Agent": {"Mobile MicroMessenger/8.0.50"}}
+		v, callbacks := s.visitor(), 0
+		v.client.CheckRedirect = func(r *http.Request, earlier []*http.Request) error {
+			require.Less(t, len(earlier), 10, "the redirects must end")
+			if r.URL.Path != "/wechat" {
+				return nil
+			}
+			if callbacks++; callbacks <= lost {
+				account := officialAccount{"wx0000000000000001", pspsim.WeChatAppSecret, s.providers}
+				_, err := account.exchangeCode(t.Context(), r.URL.Query().Get("code"))
+				require.NoError(t, err)
+			}
+			return nil
+		}
+		status, body := v.send(http.MethodGet, s.shop, header)
+		require.Equal(t, http.StatusOK, status, body)
+		require.Equal(t, 2, callbacks)
+		header.Set("Idempotency-Key", "k")
+		_, body = v.send(http.MethodPost, s.shop+"/pay", header, "way=wechat")
+		require.Contains(t, body, want)
+	}
+}
+
 func TestAFailedExchangeDoesNotLogTheAppSecret(t *testing.T) {
 	t.Parallel()
 	wechat := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
