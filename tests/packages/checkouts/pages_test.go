@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
-const root = "../../.."
+const root, testdata = "../../..", "tests/packages/checkouts/testdata/"
 
 func readFile(t *testing.T, path string) string {
 	content, err := os.ReadFile(filepath.Join(root, path))
@@ -107,6 +107,13 @@ func (d database) ageKeys(t *testing.T, interval string) {
 	d.exec(t, "UPDATE guard.idempotency_keys SET "+pgtest.Backdate(interval,
 		"locked_at", "lease_until", "created_at", "completed_at", "expires_at", "deadline", "due_at")+
 		" WHERE note IS NOT NULL; UPDATE guard.renewals SET "+pgtest.Backdate(interval, "lease_until"))
+}
+
+// ageAllKeys lets time pass for every key.
+func (d database) ageAllKeys(t *testing.T, interval string) {
+	d.exec(t, "UPDATE guard.idempotency_keys SET "+pgtest.Backdate(interval,
+		"locked_at", "lease_until", "created_at", "completed_at", "expires_at")+
+		"; UPDATE guard.renewals SET "+pgtest.Backdate(interval, "lease_until"))
 }
 
 // startServer starts an application on the database. It listens at the port in PORT.
