@@ -66,6 +66,12 @@ func (s *shop) testAlipayWebhooks(t *testing.T) {
 	o.expect(t, "pending", 1)
 	o.deliver(t, genuine, true)
 	o.expect(t, "paid", 1)
+
+	// Alipay reports the payment again when its refund period ends. By then, the guard has purged every key.
+	s.exec(t, "UPDATE orders SET expires_at = expires_at - interval '400 days' WHERE id = $1", o.id)
+	s.exec(t, "DELETE FROM guard.idempotency_keys")
+	o.deliver(t, o.requestWebhook(t, "finished"), true)
+	o.expect(t, "paid", 1)
 }
 
 func (s *shop) testWeChatWebhooks(t *testing.T) {

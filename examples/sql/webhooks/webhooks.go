@@ -3,6 +3,7 @@
 package webhooks
 
 import (
+	"context"
 	"errors"
 	"io"
 	"log/slog"
@@ -27,7 +28,7 @@ type Provider struct {
 var errOtherAccount = errors.New("the webhook is for another account")
 
 // Receive returns the handler for a provider's webhooks. The handler first verifies a webhook. Then, in one
-// transaction, it records the payment with guard.once and credits the order if the payment is new. It acknowledges the
+// transaction, it records the payment with guard.once and credits the order if it is unpaid. It acknowledges the
 // webhook only after the commit. A real shop also compares the amount and currency with its order.
 func Receive(pool *pgxpool.Pool, provider Provider) http.Handler {
 	return http.MaxBytesHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -38,14 +39,7 @@ func Receive(pool *pgxpool.Pool, provider Provider) http.Handler {
 			return
 		}
 		if payment != (Payment{}) {
-			err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-				var first bool
-				err := tx.QueryRow(ctx, "SELECT guard.once($1, $2, '2 years')", provider.Scope, payment.Key).Scan(&first)
-				if first {
-					_, err = tx.Exec(ctx, "INSERT INTO public.credits (order_id) VALUES ($1)", payment.Order)
-				}
-				return err
-			})
+			err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error { return credit(ctx, tx, provider.Scope, payment) })
 		}
 		if err != nil {
 			slog.ErrorContext(ctx, "could not credit a payment; the provider will deliver it again", "error", err)
@@ -55,6 +49,23 @@ func Receive(pool *pgxpool.Pool, provider Provider) http.Handler {
 		w.Header().Set("Content-Type", provider.ContentType)
 		_, _ = io.WriteString(w, provider.Acknowledgement)
 	}), 1<<20)
+}
+
+// credit credits a new payment to an order that has no credit yet. That check still holds after a key has expired.
+func credit(ctx context.Context, tx pgx.Tx, scope string, payment Payment) error {
+	// The TTL must outlast the last delivery. Alipay's TRADE_FINISHED can come a year after the payment.
+	var isFirst bool
+	err := tx.QueryRow(ctx, "SELECT guard.once($1, $2, '2 years')", scope, payment.Key).Scan(&isFirst)
+	if err != nil || !isFirst {
+		return err
+	}
+	credited, err := tx.Exec(ctx, `INSERT INTO public.credits (order_id)
+		SELECT $1::text WHERE NOT EXISTS (SELECT FROM public.credits WHERE order_id = $1)`, payment.Order)
+	if err == nil && credited.RowsAffected() == 0 {
+		slog.WarnContext(ctx, "the order is already paid; refund this payment if another one paid it",
+			"order", payment.Order, "payment", payment.Key)
+	}
+	return err
 }
 
 // Alipay returns the Provider for Alipay. It de-duplicates by trade_no and not by notify_id, because one payment is

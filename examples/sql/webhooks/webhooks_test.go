@@ -28,6 +28,8 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
+var keyTimes = []string{"locked_at", "lease_until", "created_at", "completed_at", "expires_at"}
+
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic(err)
@@ -92,5 +94,13 @@ func TestForgedDeliveryThenTheRealOne(t *testing.T) {
 		must(pool.Exec(t.Context(), "ALTER TABLE public.credits DROP CONSTRAINT broken"))
 		deliver(test.paid, genuine, 200, 1)
 		deliver(test.again, genuine, 200, 1)
+
+		must(pool.Exec(t.Context(), "UPDATE guard.idempotency_keys SET "+pgtest.Backdate("400 days", keyTimes...)))
+		require.EqualValues(t, 1, must(pool.Exec(t.Context(),
+			"SELECT FROM guard.idempotency_keys WHERE expires_at > now()")).RowsAffected(), "the key has expired")
+		deliver(test.again, genuine, 200, 1)
+		must(pool.Exec(t.Context(), "DELETE FROM guard.idempotency_keys")) // as after a shorter TTL
+		deliver(test.again, genuine, 200, 1)
+		must(pool.Exec(t.Context(), "DELETE FROM guard.idempotency_keys"))
 	}
 }
