@@ -6,7 +6,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/golang-migrate/migrate/v4"
 	"github.com/golang-migrate/migrate/v4/database/postgres"
@@ -50,6 +49,16 @@ func runMigrate(splits bool) migrator {
 	}
 }
 
+// createForGoose and createForMigrate add a migration with a sequential number, as the tools' create commands do.
+func createForGoose(p *project, name, up string) {
+	writeFile(p.t, p.dir+"/migrations", name+".sql", "-- +goose Up\n"+up+"\n-- +goose Down\n")
+}
+
+func createForMigrate(p *project, name, up string) {
+	writeFile(p.t, p.dir+"/migrations", name+".up.sql", up)
+	writeFile(p.t, p.dir+"/migrations", name+".down.sql", "")
+}
+
 func TestMigrations(t *testing.T) {
 	installed := newProject(t)
 	installed.run(command + " install")
@@ -58,11 +67,12 @@ func TestMigrations(t *testing.T) {
 	require.False(t, hasRole)
 	for name, c := range map[string]struct {
 		recipe string
+		create func(p *project, name, up string)
 		run    migrator
 	}{
-		"goose":                               {readBlock("migrations.md", "+goose"), runGoose},
-		"golang-migrate":                      {readBlock("migrations.md", ".up.sql"), runMigrate(false)},
-		"golang-migrate with many statements": {readBlock("migrations.md", ".up.sql"), runMigrate(true)},
+		"goose":                               {readBlock("migrations.md", "+goose"), createForGoose, runGoose},
+		"golang-migrate":                      {readBlock("migrations.md", ".up.sql"), createForMigrate, runMigrate(false)},
+		"golang-migrate with many statements": {readBlock("migrations.md", ".up.sql"), createForMigrate, runMigrate(true)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProject(t)
@@ -77,18 +87,24 @@ func TestMigrations(t *testing.T) {
 				require.Equal(t, http.StatusOK, response.Code)
 				require.Equal(t, replayed, response.Header().Get("Idempotency-Replayed"))
 			}
+			c.create(p, "0001_init", "CREATE TABLE orders ();")
+			c.create(p, "0002_guard", "")
 			p.run(c.recipe)
 			require.NoError(t, c.run(p, true))
 			expect("")
 
+			c.create(p, "0003_next", "CREATE TABLE invoices ();")
+			require.NoError(t, c.run(p, true))
+			must(p.db.ExecContext(t.Context(), "SELECT FROM orders, invoices"))
+
 			// Simulate an upgrade: the user adds the same migration again, but without DROP SCHEMA in its down step.
-			// Wait a second, so that the new migration gets a later timestamp.
-			time.Sleep(time.Second)
+			c.create(p, "0004_guard", "")
 			p.run(strings.ReplaceAll(c.recipe, "DROP SCHEMA guard CASCADE;", ""))
 			for _, up := range []bool{true, false} {
 				require.NoError(t, c.run(p, up))
 				expect("true")
 			}
+			require.NoError(t, c.run(p, false))
 			require.NoError(t, c.run(p, false))
 			require.ErrorContains(t, g.Check(t.Context()), "does not have the guard's SQL")
 		})
