@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
+	"github.com/payonce/payonce/clients/go/internal/late"
 )
 
 // attempt is one try at a request or a job, from claiming its key to storing its result. Its methods open, perform and
@@ -60,6 +61,10 @@ func (a *attempt) perform(ctx context.Context, work func(context.Context)) {
 	if a.tx == nil {
 		call()
 		return
+	}
+	// Outside the transaction, a late GORM statement would miss the tenant's schema. Without a gate, it fails instead.
+	if a.route.findSchema == nil || a.claim.SQL == nil {
+		a.tx.gate = late.NewGate()
 	}
 	a.server = findServer(a.tx.conn)
 	defer watchSelfWait(ctx, listHolders(), a.server)()

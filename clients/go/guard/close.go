@@ -27,6 +27,14 @@ func (r record) bindBody() any {
 // close ends the transaction and records the response. It returns nil if the handler's response may be sent. Otherwise
 // it returns the replay or the error response to send instead.
 func (a *attempt) close(ctx context.Context, response record, result Result) *outcome {
+	var got outcome
+	var isClosed bool
+	if a.tx != nil {
+		defer func() {
+			isStored := got.name == "completed" || a.request.key == "" && isClosed
+			a.tx.gate.Open(isStored && isSuccess(result, response.status))
+		}()
+	}
 	a.stopExtending()
 	state, doubt := "none", "payonce: an attempt did not finish, so its key is in doubt"
 	if a.tx != nil && a.tx.detach(ctx) || atomic.LoadUint32(&a.claim.lost) != 0 {
@@ -40,8 +48,7 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 				"a retry after a crash repeats that; a store that holds a pgx pool needs guard.WrapPool", a.label)
 		})
 	}
-	var got outcome
-	isClosed := a.tx != nil && a.closeTransaction(ctx, response, result, state, &got)
+	isClosed = a.tx != nil && a.closeTransaction(ctx, response, result, state, &got)
 	if a.request.key == "" {
 		if !isClosed && state == "ended" && isSuccess(result, response.status) {
 			return &outcome{name: "failed", cause: got.cause}

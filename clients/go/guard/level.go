@@ -85,7 +85,8 @@ func (l *level) refuse(ctx context.Context) error {
 	if l.tx.detached && !l.tx.gate.Divert(ctx) {
 		l.tx.hasRefused.Store(true)
 		slog.WarnContext(ctx, "payonce: a statement failed because its request has ended; "+
-			"give background work a context that is not derived from the request's, or one from guardgorm.Outside")
+			"run background work through guard.WrapPool or guardgorm.Join; "+
+			"with TenantSchema, use guardgorm.Outside and name the schema")
 	}
 	return l.errDone
 }

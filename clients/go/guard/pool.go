@@ -14,6 +14,8 @@ import (
 // Pool replaces a *pgxpool.Pool in data access code, such as the code that sqlc generates. Pass the same *pgxpool.Pool
 // to WrapPool and to a route's JoinPool option. A call with the context of that route's request then runs in the
 // route's transaction. A call with an unrelated context, or with one from Outside, goes to the pool.
+// After the handler has returned, a call with its context waits until the transaction has ended, and then goes to the
+// pool.
 type Pool struct{ pool *pgxpool.Pool }
 
 // WrapPool returns a Pool that data access code can use in place of pool.
@@ -63,7 +65,7 @@ func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
 func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 	if claim := FromContext(ctx); claim != nil && ctx.Value(outsideKey{}) == nil {
 		if tx, ok := claim.Tx.(*pgxTx); ok && tx.level.tx.gate != nil && tx.level.tx.isDetached() {
-			tx.level.tx.gate.Wait(ctx) // Background work of settle expects to see its rows.
+			tx.level.tx.gate.Wait(ctx) // Background work expects to see the transaction's rows.
 		}
 	}
 	holders := listHolders()

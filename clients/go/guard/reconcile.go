@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"runtime/debug"
 
-	"github.com/payonce/payonce/clients/go/internal/late"
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
@@ -166,7 +165,6 @@ func (r Reconciler) settle(
 	}
 	var isCommitted bool
 	if a.tx != nil {
-		a.tx.gate = late.NewGate()
 		defer func() { a.tx.gate.Open(isCommitted) }()
 		defer a.tx.release(ctx)
 		defer a.tx.detach(ctx) // in case decide panics

@@ -4,6 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
 // SQLTransaction is a transaction of database/sql, such as *sql.Tx, *sqlx.Tx or *SQLTx. A pool, such as *sql.DB, does
@@ -32,6 +36,9 @@ type SQLTx struct {
 // DB returns the pool that the transaction belongs to. It is nil with JoinTestSQL.
 func (t *SQLTx) DB() *sql.DB { return t.conn.db }
 
+// HasEnded reports whether the guard has taken the transaction back, because its handler or job has returned.
+func (t *SQLTx) HasEnded() bool { return t.level.tx.isDetached() }
+
 // ExecContext runs a statement that returns no rows.
 func (t *SQLTx) ExecContext(ctx context.Context, query string, args ...any) (result sql.Result, err error) {
 	err = t.level.use(ctx, query, func() (err error) {
@@ -45,8 +52,10 @@ func (t *SQLTx) ExecContext(ctx context.Context, query string, args ...any) (res
 func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (rows *sql.Rows, err error) {
 	err = t.level.use(ctx, query, func() (err error) {
 		if rows, err = t.conn.QueryContext(ctx, query, args...); err == nil { //nolint:rowserrcheck,sqlclosecheck // the caller reads and closes them
-			t.level.tx.closers = append(t.level.tx.closers, rows.Close)
-			t.level.tx.mayBeBusy = true
+			t.trackRows(rows.Close, func() bool {
+				_, closed := rows.Columns()
+				return closed == nil
+			})
 		}
 		return err
 	})
@@ -56,14 +65,30 @@ func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (ro
 // QueryRowContext runs a query that returns at most one row.
 func (t *SQLTx) QueryRowContext(ctx context.Context, query string, args ...any) (found *sql.Row) {
 	err := t.level.use(ctx, query, func() error {
-		found, t.level.tx.mayBeBusy = t.conn.QueryRowContext(ctx, query, args...), true
-		t.level.tx.closers = append(t.level.tx.closers, func() error { return found.Scan() })
+		found = t.conn.QueryRowContext(ctx, query, args...)
+		t.trackRows(func() error { return found.Scan() }, t.isBusy) // A Row does not tell whether it is open.
 		return nil
 	})
 	if err != nil {
 		return newFailedRow(ctx, err)
 	}
 	return found
+}
+
+// trackRows records a query's open rows, which the end of the transaction must wait for or close.
+func (t *SQLTx) trackRows(closeRows func() error, isOpen func() bool) {
+	tx := t.level.tx
+	tx.closers, tx.mayBeBusy = append(tx.closers, closeRows), true
+	tx.reader, tx.isReading = goroutine.ReadID(), isOpen
+}
+
+// isBusy reports whether the connection has an unread result. Only pgx reveals that.
+func (t *SQLTx) isBusy() (isBusy bool) {
+	_ = t.conn.withPgx(func(conn *pgx.Conn) error {
+		isBusy = conn.PgConn().IsBusy()
+		return nil
+	})
+	return isBusy
 }
 
 // newFailedRow returns a Row that reports err. Only database/sql can create a Row, so it queries a pool whose connector

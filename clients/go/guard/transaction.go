@@ -8,12 +8,16 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 	"github.com/payonce/payonce/clients/go/internal/late"
 )
+
+// readerTimeout is how long the end of a transaction waits for rows that another goroutine is reading.
+const readerTimeout = 2 * time.Second
 
 // boundaries are the commands that begin and end the guard's transactions. beginCall begins a transaction that
 // contains only a call of the guard's SQL. When the handler sends ROLLBACK, the guard runs undo instead. undo discards
@@ -50,7 +54,7 @@ type transaction struct {
 	turns      turns
 	// hasRefused means that a statement came after detach, so a commit would keep only part of the work.
 	hasRefused atomic.Bool
-	// gate holds back late calls through a pool. Only a reconciler's transaction has one.
+	// gate holds back late calls through a pool. It is nil if they must fail instead (see perform).
 	gate *late.Gate
 
 	mu sync.Mutex // protects the fields below, which several of the handler's goroutines may use
@@ -62,6 +66,10 @@ type transaction struct {
 	isExposed bool
 	// mayBeBusy means that the handler has run a database/sql query whose rows may still be open.
 	mayBeBusy bool
+	// reader is the ID of the goroutine that ran the latest database/sql query. isReading reports whether that query's
+	// rows are still open.
+	reader    string
+	isReading func() bool
 	// isUndone means that the handler has run a ROLLBACK statement. rolledBack means that it has called the Rollback
 	// method.
 	used, isUndone, rolledBack, detached bool
@@ -168,6 +176,7 @@ func (t *transaction) detach(ctx context.Context) (used bool) {
 	defer t.turns.takeLast(ctx)()
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.awaitReader()
 	t.closeResults()
 	for _, endTurn := range t.openLevels {
 		slog.WarnContext(ctx, "payonce: a nested transaction was neither committed nor rolled back; its writes share the request's result")
@@ -175,6 +184,17 @@ func (t *transaction) detach(ctx context.Context) (used bool) {
 	}
 	t.detached, t.openLevels = true, nil
 	return t.used
+}
+
+// awaitReader lets another goroutine finish reading its rows. If they were closed under it, GORM would report that the
+// record does not exist. The handler's own open rows are not worth a wait, because nobody reads them any more.
+func (t *transaction) awaitReader() {
+	if t.isReading == nil || !t.isReading() || t.reader == goroutine.ReadID() {
+		return
+	}
+	for deadline := time.Now().Add(readerTimeout); t.isReading() && time.Now().Before(deadline); {
+		time.Sleep(time.Millisecond)
+	}
 }
 
 func (t *transaction) isDetached() bool {
@@ -190,7 +210,7 @@ func (t *transaction) closeResults() {
 	for _, closeResult := range t.closers {
 		_ = closeResult()
 	}
-	t.closers = nil
+	t.closers, t.isReading = nil, nil
 }
 
 // commit runs the given statements and then commits. If a statement fails, nothing is committed.

@@ -28,6 +28,9 @@ import (
 //   - A statement inside session.Transaction or session.Begin, if you created the session before calling Join.
 //
 // If the handler's goroutine runs such a statement, the guard logs the file and line of the call.
+//
+// After the handler has returned, a statement with its context waits for the commit, and then runs on the pool. It
+// fails after a rollback, and on a route with guard.TenantSchema.
 func Join(db *gorm.DB) guard.Option { return join(db, false) }
 
 // JoinAll is Join for code that does not pass the request's context to every statement. Whatever the
@@ -150,7 +153,10 @@ func (r *router) checkPool(db *gorm.DB) {
 	switch db.Statement.ConnPool.(type) {
 	case *router, *savepoint:
 	default:
-		if db.Error == nil && !db.DryRun && r.findJoined(db.Statement.Context) != nil {
+		if db.Error != nil || db.DryRun {
+			return
+		}
+		if tx := r.findJoined(db.Statement.Context); tx != nil && !tx.HasEnded() {
 			reportStatement("on a connection of its own", "call guardgorm.Join before deriving sessions, avoid db.Connection, or use guardgorm.Outside")
 		}
 	}
@@ -201,7 +207,7 @@ func (r *router) choose(ctx context.Context) (target gorm.ConnPool, end func()) 
 	}
 }
 
-// send runs one database call on the target that choose returns. If a reconciler's settle function has returned by
+// send runs one database call on the target that choose returns. If the handler has returned by
 // then, it waits for the commit, and repeats the call on the pool.
 func send[T any](ctx context.Context, r *router, call func(context.Context, gorm.ConnPool) (T, error)) (T, error) {
 	target, end := r.choose(ctx)

@@ -18,9 +18,6 @@ func TestGoTwins(t *testing.T) {
 			"write-while-reading": {listed: oneConnection, guarded: failed},
 		}
 		differences["cancelled-before-commit"] = difference{logged: "although its context has ended", guarded: "201 rows=a,b balance=100"}
-		if layer == "gorm" {
-			differences["after-the-response"] = difference{logged: "its request has ended", guarded: "201 rows=a balance=100"}
-		}
 		runTwinTest(t, &target{name: layer, runtime: "go/gin", tutorial: true, env: []string{"TWIN=" + layer}}, differences)
 	}
 }

@@ -1,8 +1,11 @@
-// Package late holds back the statements that background work sends through a pool after a reconciler's settle
-// function has returned. They run once its transaction has ended, so that they see its rows.
+// Package late holds back the statements that background work sends through a pool after a handler, a job or a
+// reconciler's settle function has returned. They run once its transaction has ended, so that they see its rows.
 package late
 
-import "context"
+import (
+	"context"
+	"log/slog"
+)
 
 // Gate stays closed until a transaction has ended.
 type Gate struct {
@@ -13,10 +16,12 @@ type Gate struct {
 // NewGate returns a closed gate.
 func NewGate() *Gate { return &Gate{opened: make(chan struct{})} }
 
-// Open ends every wait. Call it once.
+// Open ends every wait. Call it once. It does nothing on a nil gate.
 func (g *Gate) Open(isCommitted bool) {
-	g.isCommitted = isCommitted
-	close(g.opened)
+	if g != nil {
+		g.isCommitted = isCommitted
+		close(g.opened)
+	}
 }
 
 // Wait waits for Open, and reports whether the transaction has committed. A nil gate returns false at once.
@@ -38,7 +43,14 @@ type gateKey struct{}
 // transaction sends it to a gate. mayRepeat then waits there, and reports whether to repeat the call on the pool.
 func Allow(ctx context.Context) (_ context.Context, mayRepeat func() bool) {
 	var gate *Gate
-	return context.WithValue(ctx, gateKey{}, &gate), func() bool { return gate.Wait(ctx) }
+	return context.WithValue(ctx, gateKey{}, &gate), func() bool {
+		isCommitted := gate.Wait(ctx)
+		if gate != nil && !isCommitted && ctx.Err() == nil {
+			slog.WarnContext(ctx, "payonce: a statement failed because its request has ended without a commit; "+
+				"to run it anyway, give it a context from guardgorm.Outside")
+		}
+		return isCommitted
+	}
 }
 
 // Divert sends the call of ctx to this gate. It returns false if the gate is nil, or if ctx is not from Allow.

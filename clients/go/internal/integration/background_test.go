@@ -1,0 +1,184 @@
+package integration
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"gorm.io/driver/postgres"
+	"gorm.io/gorm"
+
+	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/guardgorm"
+	"github.com/payonce/payonce/clients/go/guardtest"
+)
+
+// orderStore is a data layer that joins the transaction of its context.
+type orderStore struct {
+	join         guard.Option
+	create, find func(ctx context.Context, id string) error
+}
+
+func (f *fixture) openWrappedStore() orderStore {
+	base := must(pgxpool.New(f.t.Context(), appURL))
+	f.t.Cleanup(base.Close)
+	pool := guard.WrapPool(base)
+	return orderStore{
+		join: guard.JoinPool(base),
+		create: func(ctx context.Context, id string) error {
+			_, err := pool.Exec(ctx, insertOrder, id)
+			return err
+		},
+		find: func(ctx context.Context, id string) error {
+			return pool.QueryRow(ctx, "SELECT 1 FROM orders WHERE order_id = $1", id).Scan(new(int))
+		},
+	}
+}
+
+func (f *fixture) openGormStore(join func(*gorm.DB) guard.Option, prepares bool) orderStore {
+	db := must(gorm.Open(postgres.New(postgres.Config{Conn: f.db}), &gorm.Config{PrepareStmt: prepares}))
+	return orderStore{
+		join:   join(db),
+		create: func(ctx context.Context, id string) error { return db.WithContext(ctx).Create(&order{id}).Error },
+		find: func(ctx context.Context, id string) error {
+			return db.WithContext(ctx).Take(&order{}, "order_id = ?", id).Error
+		},
+	}
+}
+
+func forEachStore(t *testing.T, test func(*fixture, orderStore)) {
+	run(t, "WrapPool", func(f *fixture) { test(f, f.openWrappedStore()) })
+	run(t, "Join", func(f *fixture) { test(f, f.openGormStore(guardgorm.Join, false)) })
+	run(t, "JoinAll", func(f *fixture) { test(f, f.openGormStore(guardgorm.JoinAll, false)) })
+	run(t, "prepared", func(f *fixture) { test(f, f.openGormStore(guardgorm.Join, true)) })
+}
+
+// confirmOrders performs work that creates an order, and reads it in a goroutine, which then records a mail. The work
+// returns up to a millisecond after starting the goroutine, so that queries come before, during and after the commit.
+func (f *fixture) confirmOrders(store orderStore, count int, perform func(work func(context.Context) error)) {
+	for i := range count {
+		f.key = newName()
+		id, ended := f.key, make(chan error, 1)
+		perform(func(ctx context.Context) error {
+			f.check(store.create(ctx, id))
+			go func() {
+				ctx := context.WithoutCancel(ctx)
+				ended <- errors.Join(store.find(ctx, id), store.create(ctx, "mail "+id))
+			}()
+			time.Sleep(time.Duration(i%5) * 250 * time.Microsecond)
+			return nil
+		})
+		f.check(<-ended)
+		if rows := f.read("SELECT count(*) FROM orders WHERE order_id IN ($1, 'mail ' || $1)", id); rows != 2 {
+			f.t.Fatalf("request %d left %d rows, want an order and a mail", i, rows)
+		}
+	}
+}
+
+func TestBackgroundQueriesFindTheNewOrder(t *testing.T) {
+	forEachStore(t, func(f *fixture, store orderStore) {
+		log := f.captureLog()
+		request := func(work func(context.Context) error) { f.expect(f.serve(work, store.join), 1, "201") }
+		job := func(work func(context.Context) error) {
+			expectJob(f, "1 false", func(ctx context.Context, _ *guard.Claim) (int, error) {
+				return 1, work(ctx)
+			}, store.join)
+		}
+		f.confirmOrders(store, 100, request)
+		f.confirmOrders(store, 10, job)
+		f.confirmOrders(store, 10, func(work func(context.Context) error) {
+			if got := f.send(f.serve(work, store.join, guard.Optional()), ""); got != "201" {
+				f.t.Errorf("got %q without a key", got)
+			}
+		})
+		guardtest.StandIn(f.t)
+		f.confirmOrders(store, 10, request)
+		f.confirmOrders(store, 10, job)
+		f.expectLog(log, 0, "payonce")
+	})
+}
+
+func TestBackgroundQueriesAfterARollback(t *testing.T) {
+	forEachStore(t, func(f *fixture, store orderStore) {
+		for name, end := range map[string]func(*guard.Claim) error{
+			"decline": func(*guard.Claim) error { return errDeclined },
+			"panic":   func(*guard.Claim) error { panic(http.ErrAbortHandler) },
+			"failed commit": func(claim *guard.Claim) error {
+				_ = execute(f.t.Context(), claim, "SELECT 1 / 0")
+				return nil
+			},
+		} {
+			for _, key := range []string{newName(), ""} {
+				f.key = newName()
+				contexts, log := make(chan context.Context, 1), f.captureLog()
+				f.send(f.serve(func(ctx context.Context) error {
+					contexts <- ctx
+					f.check(store.create(ctx, f.key))
+					return end(guard.FromContext(ctx))
+				}, store.join, guard.Optional()), key)
+				ctx, want := <-contexts, pgx.ErrNoRows
+				err := store.find(ctx, f.key)
+				if guard.FromContext(ctx).SQL != nil {
+					want = sql.ErrTxDone
+					f.expectLog(log, 1, "ended without a commit")
+				}
+				if !errors.Is(err, want) {
+					f.t.Errorf("after a %s with the key %q: got %v, want %v", name, key, err, want)
+				}
+			}
+		}
+	})
+}
+
+func TestLateStatementOfATenantFails(t *testing.T) {
+	f := newFixture(t)
+	store, tenant := f.openGormStore(guardgorm.Join, false), f.addTenant()
+	var late context.Context
+	f.expect(f.serve(func(ctx context.Context) error {
+		late = ctx
+		return store.create(ctx, f.key)
+	}, store.join, guard.TenantSchema(func(*http.Request) string { return tenant })), 0, "201")
+	if err := store.create(late, f.key); !errors.Is(err, sql.ErrTxDone) {
+		t.Errorf("got %v, want %v", err, sql.ErrTxDone)
+	}
+	f.expect(nil, 0)
+}
+
+func TestCommitWaitsForRowsThatAGoroutineReads(t *testing.T) {
+	const query = "SELECT order_id FROM orders WHERE order_id = $1"
+	for name, open := range map[string]func(context.Context, *guard.SQLTx, string) (read func() error){
+		"Query": func(ctx context.Context, tx *guard.SQLTx, id string) func() error {
+			rows := must(tx.QueryContext(ctx, query, id))
+			return func() error {
+				defer func() { _ = rows.Close() }()
+				rows.Next()
+				return errors.Join(rows.Scan(new(string)), rows.Err())
+			}
+		},
+		"QueryRow": func(ctx context.Context, tx *guard.SQLTx, id string) func() error {
+			row := tx.QueryRowContext(ctx, query, id)
+			return func() error { return row.Scan(new(string)) }
+		},
+	} {
+		run(t, name, func(f *fixture) {
+			opened, ended := make(chan struct{}), make(chan error, 1)
+			f.expect(f.serve(func(ctx context.Context) error {
+				f.insert(ctx)
+				go func() {
+					read := open(ctx, guard.FromContext(ctx).SQL, f.key)
+					close(opened)
+					time.Sleep(50 * time.Millisecond)
+					ended <- read()
+				}()
+				<-opened
+				return nil
+			}, guard.JoinDB(f.db)), 1, "201")
+			f.check(<-ended)
+		})
+	}
+}
