@@ -6,6 +6,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/clients/go/internal/connect"
 )
 
 // maxExtraConnections limits the connections that a guard has open outside any pool, so that a burst of slow handlers
@@ -15,12 +17,22 @@ const maxExtraConnections = 4
 // callBeside commits a statement in the claim's database while the handler has the claim's connection. It uses the
 // same pool, unless that is full. If it has to open a connection, it closes it again: under a connection limit, an idle
 // connection would keep other requests out.
-func (a *attempt) callBeside(ctx context.Context, query statement) (err error) {
-	g, from := a.route.guard, a.route.source
-	if a.usesGuardPool {
-		from = source{connect: connectPgx(g.claims), pool: g.claims}
+func (a *attempt) callBeside(ctx context.Context, query statement) error {
+	hasIdle, isFull := a.findSource().inspectPool()
+	return a.callInPoolState(ctx, query, hasIdle, isFull)
+}
+
+// findSource returns the pool on which the attempt claimed its key.
+func (a *attempt) findSource() source {
+	if g := a.route.guard; a.usesGuardPool {
+		return source{connect: connectPgx(g.claims), pool: g.claims, ownsPool: true}
 	}
-	hasIdle, isFull := from.inspectPool()
+	return a.route.source
+}
+
+// callInPoolState is callBeside for a pool that is taken to be in the given state.
+func (a *attempt) callInPoolState(ctx context.Context, query statement, hasIdle, isFull bool) (err error) {
+	g, from := a.route.guard, a.findSource()
 	var ways []func(context.Context) error
 	if hasIdle || !isFull {
 		ways = append(ways, func(ctx context.Context) error { return callOn(ctx, from.connect, hasIdle, query) })
@@ -47,13 +59,16 @@ func (a *attempt) callBeside(ctx context.Context, query statement) (err error) {
 // The guard's settings also come after a snapshot, which restoreConfig may refuse.
 func (a *attempt) listConfigs(from source) (configs []*pgxpool.Config) {
 	g := a.route.guard
+	if from.ownsPool {
+		return []*pgxpool.Config{g.config}
+	}
 	if from.pool != nil {
 		configs = append(configs, from.pool.Config())
 	}
 	if g.unusable != nil {
 		return configs
 	}
-	own := g.claims.Config()
+	own := g.config
 	if from.pool == nil && a.readConfig != nil {
 		copied := own.Copy()
 		copied.ConnConfig, copied.BeforeConnect, copied.AfterConnect = a.readConfig(), nil, nil
@@ -76,6 +91,7 @@ func (g *Guard) callOutsidePools(ctx context.Context, config *pgxpool.Config, qu
 	if err != nil {
 		return err
 	}
+	config = g.passOverSilentHosts(config, connect.ShortWait) // A lease may be shorter than the URL's connect_timeout.
 	config.MinConns, config.MaxConns = 0, 1
 	select {
 	case g.extraConnections <- struct{}{}:
@@ -93,8 +109,8 @@ func (g *Guard) callOutsidePools(ctx context.Context, config *pgxpool.Config, qu
 }
 
 // callOn commits a statement on a pool's connection. Unless reuses is set, it then closes that connection.
-func callOn(ctx context.Context, connect connectFunc, reuses bool, query statement) error {
-	conn, err := connect(ctx)
+func callOn(ctx context.Context, open connectFunc, reuses bool, query statement) error {
+	conn, err := open(ctx)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/clients/go/internal/connect"
 )
 
 // restoreConfig returns a configuration that pgxpool.NewWithConfig accepts, and that connects as config does.
@@ -26,7 +28,7 @@ func restoreConfig(config *pgxpool.Config) (*pgxpool.Config, error) {
 	}
 	restored, err := pgxpool.ParseConfig(config.ConnConfig.ConnString())
 	if err != nil {
-		return nil, err
+		return nil, connect.Redact(err)
 	}
 	restored.MaxConns, restored.ConnConfig.Tracer = config.MaxConns, config.ConnConfig.Tracer
 	for name, hook := range listHooks(reflect.ValueOf(config).Elem()) {

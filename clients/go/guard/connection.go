@@ -10,6 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/payonce/payonce/clients/go/internal/connect"
 )
 
 var (
@@ -59,8 +61,11 @@ func connectPgx(pool *pgxpool.Pool) connectFunc {
 
 func acquire(ctx context.Context, pool *pgxpool.Pool) (*pgxpool.Conn, error) {
 	conn, err := pool.Acquire(ctx)
-	if err == nil || ctx.Err() == nil {
-		return conn, err
+	if err == nil {
+		return conn, nil
+	}
+	if err = connect.Redact(err); ctx.Err() == nil {
+		return nil, err
 	}
 	if stat := pool.Stat(); stat.IdleConns() == 0 && stat.AcquiredConns() > 0 && stat.TotalConns() >= stat.MaxConns() {
 		err = fmt.Errorf("%w (%d): %w", errPoolFull, stat.MaxConns(), err)

@@ -165,5 +165,8 @@ func (a *attempt) tryCall(ctx context.Context, timeout time.Duration, name strin
 		return err
 	}); err != nil {
 		slog.WarnContext(ctx, "payonce: could not update an idempotency key", "statement", name, "error", err)
+		if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errPoolFull) {
+			a.route.guard.followPrimary() //nolint:contextcheck // The next renewal must not take another dead connection.
+		}
 	}
 }

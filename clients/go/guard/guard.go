@@ -2,7 +2,7 @@
 //
 //	g, err := guard.New(ctx, os.Getenv("DATABASE_URL"))
 //	mux.Handle("POST /charges", authenticate(g.Middleware(userID)(charge)))
-//	id, replayed, err := guard.Run(ctx, g, "payouts", payout.ID, payout, transfer)
+//	id, replayed, err := guard.Run(ctx, g, "billing:payouts", payout.ID, payout, transfer)
 //
 // For the full documentation, see https://github.com/payonce/payonce/blob/main/docs/middleware.md.
 package guard
@@ -19,6 +19,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/payonce/payonce/clients/go/internal/connect"
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
@@ -27,6 +28,11 @@ import (
 type Guard struct {
 	// Claims and transactions use separate pools, so that long transactions cannot starve claims and replays.
 	claims, transactions *pgxpool.Pool
+	// config is the pools' configuration before prepareForFailover. It is nil if the guard has opened no pools.
+	config *pgxpool.Config
+	hosts  connect.Hosts
+	// isProbing means that followPrimary is running, or has just run.
+	isProbing atomic.Bool
 	// unusable is the setup error that kept the guard from opening its pools, or nil.
 	unusable      error
 	claimTimeout  atomic.Int64
@@ -81,7 +87,8 @@ func parseURL(databaseURL string) (*pgxpool.Config, error) {
 	if databaseURL == "" {
 		return nil, errors.New("the guard needs a database URL; a test without a database needs guardtest.StandIn")
 	}
-	return pgxpool.ParseConfig(databaseURL)
+	config, err := pgxpool.ParseConfig(databaseURL)
+	return config, connect.Redact(err)
 }
 
 func newUnusableGuard(cause error) (*Guard, error) {
@@ -112,6 +119,7 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 	if config.BeforeConnect == nil {
 		config.BeforeConnect = g.applyJoinedSettings
 	}
+	g.config, config = config, g.prepareForFailover(config)
 	claims := config.Copy()
 	turnOffPings(claims)
 	if g.claims, err = pgxpool.NewWithConfig(ctx, claims); err != nil {

@@ -37,7 +37,12 @@ func (a *attempt) keepLease(ctx context.Context) {
 // renew keeps the key of an attempt that has a transaction. Unlike extend_request, it leaves the key's row alone,
 // because above READ COMMITTED a change to that row would fail the handler's commit. It is harmless after the ending.
 func (a *attempt) renew(ctx context.Context, length time.Duration) {
-	if err := a.callBeside(ctx, a.describeKey("renew", new(bool), a.fence, length.Seconds())); err != nil {
+	describe := func() statement { return a.describeKey("renew", new(bool), a.fence, length.Seconds()) }
+	hasIdle, isFull := a.findSource().inspectPool()
+	if !hasIdle && !isFull { // The pool's new connection may wait for a silent host until the lease is over.
+		defer time.AfterFunc(a.route.lease/6, func() { _ = a.callInPoolState(ctx, describe(), false, true) }).Stop()
+	}
+	if err := a.callInPoolState(ctx, describe(), hasIdle, isFull); err != nil {
 		slog.WarnContext(ctx, "payonce: could not renew the lease of an idempotency key", a.label, "error", err)
 	}
 }

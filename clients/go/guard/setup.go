@@ -78,7 +78,7 @@ func (g *Guard) Check(ctx context.Context) error {
 	if g.unusable != nil {
 		return g.unusable
 	}
-	conn, err := g.claims.Acquire(ctx)
+	conn, err := acquire(ctx, g.claims)
 	if err != nil {
 		return fmt.Errorf("connect to the guard's database: %w", err)
 	}

@@ -13,11 +13,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/internal/connect"
 )
 
 func main() {
 	if err := run(context.Background(), os.Args[1:]); err != nil {
-		fmt.Fprintln(os.Stderr, "payonce:", err)
+		fmt.Fprintln(os.Stderr, "payonce:", connect.Redact(err))
 		os.Exit(1)
 	}
 }
@@ -49,7 +50,12 @@ func run(ctx context.Context, args []string) error {
 	if url == "" {
 		return errors.New("install needs --database-url or DATABASE_URL")
 	}
-	conn, err := pgx.Connect(ctx, url)
+	config, err := pgx.ParseConfig(url)
+	if err != nil {
+		return err
+	}
+	new(connect.Hosts).Prepare(ctx, &config.Config, cmp.Or(config.ConnectTimeout, connect.ShortWait))
+	conn, err := pgx.ConnectConfig(ctx, config)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,259 @@
+package integration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/payonce/payonce/clients/go/guard"
+)
+
+// host stands for what an address does with a new connection. The tests' addresses are never really dialed.
+type host func(context.Context) (net.Conn, error)
+
+func reachServer(ctx context.Context) (net.Conn, error) {
+	config := must(pgconn.ParseConfig(appURL))
+	network, address := pgconn.NetworkAddress(config.Host, config.Port)
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
+func dropPackets(ctx context.Context) (net.Conn, error) {
+	<-ctx.Done()
+	return nil, ctx.Err()
+}
+
+func refuseConnection(context.Context) (net.Conn, error) {
+	return nil, errors.New("connection refused")
+}
+
+// sleepingConn delivers nothing until its host is awake.
+type sleepingConn struct {
+	net.Conn
+	awake  <-chan struct{}
+	closed context.Context
+	close  context.CancelFunc
+}
+
+func (c sleepingConn) Read(into []byte) (int, error) {
+	select {
+	case <-c.awake:
+	case <-c.closed.Done():
+	}
+	return c.Conn.Read(into)
+}
+
+func (c sleepingConn) Close() error {
+	defer c.close()
+	return c.Conn.Close()
+}
+
+func (f *fixture) sleepUntil(awake <-chan struct{}) host {
+	return func(ctx context.Context) (net.Conn, error) {
+		conn, err := reachServer(ctx)
+		closed, cancel := context.WithCancel(f.t.Context())
+		return sleepingConn{conn, awake, closed, cancel}, err
+	}
+}
+
+// configureHosts returns a configuration whose URL names one host for each of the given ones.
+func configureHosts(settings []string, hosts ...host) *pgxpool.Config {
+	address, names, byAddress := must(url.Parse(addSettings(settings...))), []string{}, map[string]host{}
+	for i, behavior := range hosts {
+		names = append(names, fmt.Sprintf("127.0.0.1:%d", i+1))
+		byAddress[names[i]] = behavior
+	}
+	address.Host = strings.Join(names, ",")
+	config := must(pgxpool.ParseConfig(address.String()))
+	config.ConnConfig.DialFunc = func(ctx context.Context, _, address string) (net.Conn, error) {
+		if behavior, ok := byAddress[address]; ok {
+			return behavior(ctx)
+		}
+		return reachServer(ctx) // to cancel a statement
+	}
+	return config
+}
+
+func (f *fixture) useConfig(config *pgxpool.Config) {
+	f.useGuard(must(guard.NewWithConfig(f.t.Context(), config, "guard")))
+}
+
+func TestSilentHostIsPassedOver(t *testing.T) {
+	for _, kind := range []string{"drops packets", "accepts", "connect_timeout", "addresses of one name"} {
+		run(t, kind, func(f *fixture) {
+			f.t.Parallel()
+			var dials atomic.Int32
+			var settings []string
+			if kind == "connect_timeout" {
+				settings = []string{kind, "2"}
+			}
+			config := configureHosts(settings, func(ctx context.Context) (net.Conn, error) {
+				if dials.Add(1); kind == "accepts" {
+					return f.sleepUntil(nil)(ctx)
+				}
+				return dropPackets(ctx)
+			}, reachServer)
+			if kind == "addresses of one name" {
+				config.ConnConfig.Fallbacks = []*pgconn.FallbackConfig{{Host: "db"}}
+				config.ConnConfig.Host, config.ConnConfig.LookupFunc = "db", func(context.Context, string) ([]string, error) {
+					return []string{"127.0.0.1:1", "127.0.0.1:2"}, nil
+				}
+			}
+			f.useConfig(config)
+			expectJob(f, "1 false", give(1))
+			f.key = newName()
+			f.expect(f.order(201, guard.Transaction()), 1, "201", "201 replay")
+			if dials.Load() != 1 {
+				f.t.Errorf("the silent host was tried %d times, want once for both pools", dials.Load())
+			}
+		})
+	}
+}
+
+func TestSleepingDatabaseGetsTimeToWake(t *testing.T) {
+	for name, list := range map[string]func(sleeping host) []host{
+		"only host":      func(sleeping host) []host { return []host{sleeping} },
+		"both hosts":     func(sleeping host) []host { return []host{sleeping, sleeping} },
+		"IPv6 is closed": func(sleeping host) []host { return []host{refuseConnection, sleeping} },
+	} {
+		run(t, name, func(f *fixture) {
+			f.t.Parallel()
+			awake := make(chan struct{})
+			f.useConfig(configureHosts(nil, list(f.sleepUntil(awake))...))
+			time.AfterFunc(3*time.Second, func() { close(awake) })
+			f.check(f.guard.Check(f.t.Context()))
+		})
+	}
+}
+
+// The handler has the only connection that its pool could open before the first host fell silent.
+func TestRenewalPassesOverASilentHost(t *testing.T) {
+	for _, kind := range []string{"full pool", "pool with room", "sql.DB", "guard's pool"} {
+		run(t, kind, func(f *fixture) {
+			f.t.Parallel()
+			var isSilent atomic.Bool
+			config := configureHosts([]string{"pool_max_conns", "1"}, func(ctx context.Context) (net.Conn, error) {
+				if isSilent.Load() {
+					return f.sleepUntil(nil)(ctx)
+				}
+				return reachServer(ctx)
+			}, reachServer)
+			other, join := f.serve(f.refuse, guard.JoinDB(f.db)), guard.Transaction()
+			switch f.useConfig(config); kind {
+			case "sql.DB":
+				db := stdlib.OpenDB(*config.ConnConfig)
+				f.t.Cleanup(func() { _ = db.Close() })
+				join = guard.JoinDB(db)
+			case "pool with room":
+				config.MaxConns = 2
+				fallthrough
+			case "full pool":
+				pool := must(pgxpool.NewWithConfig(f.t.Context(), config))
+				f.t.Cleanup(pool.Close)
+				join = guard.JoinPool(pool)
+			}
+			f.expect(f.serve(func(ctx context.Context) error {
+				isSilent.Store(true)
+				f.insert(ctx)
+				f.awaitRenewals()
+				f.expect(other, 0, inProgress)
+				return nil
+			}, join, guard.Lease(shortLease)), 1, "201")
+			f.expect(other, 1, "201 replay") // The application's own pool still waits for the silent host.
+		})
+	}
+}
+
+// Sessions stand for hosts: those that are open before the switch become read-only, as on a demoted primary.
+func TestPoolsLeaveAReadOnlyHost(t *testing.T) {
+	for name, options := range map[string][]guard.Option{"claims": nil, "transactions": {guard.Transaction()}} {
+		run(t, name, func(f *fixture) {
+			f.t.Parallel()
+			var hasPrimary atomic.Bool
+			var mu sync.Mutex
+			var sessions []*pgx.Conn
+			var rejections atomic.Int32
+			hasPrimary.Store(true)
+			config := configureHosts([]string{"pool_max_conns", "1", "target_session_attrs", "read-write"}, reachServer)
+			config.BeforeConnect = func(_ context.Context, config *pgx.ConnConfig) error {
+				if !hasPrimary.Load() {
+					rejections.Add(1)
+					config.RuntimeParams["default_transaction_read_only"] = "on"
+				}
+				return nil
+			}
+			config.AfterConnect = func(_ context.Context, conn *pgx.Conn) error {
+				mu.Lock()
+				defer mu.Unlock()
+				sessions = append(sessions, conn)
+				return nil
+			}
+			f.useConfig(config)
+			var runs atomic.Int32
+			handler := f.serve(func(context.Context) error { runs.Add(1); return nil }, options...)
+			f.expect(handler, 0, "201")
+
+			hasPrimary.Store(false)
+			mu.Lock()
+			must(sessions[0].Exec(f.t.Context(), "SET default_transaction_read_only = on"))
+			mu.Unlock()
+			waiting := make(chan string, 1)
+			f.sendAside(handler, waiting)
+			for rejections.Load() < 2 { // The first search has then ended.
+				select {
+				case got := <-waiting:
+					f.t.Fatalf("got %q while no host takes writes", got)
+				case <-time.After(10 * time.Millisecond):
+				}
+			}
+			f.expect(handler, 0, "201 replay")
+
+			hasPrimary.Store(true)
+			if got := <-waiting; got != "201" || runs.Load() != 2 {
+				f.t.Errorf("got %q and %d runs after the switch", got, runs.Load())
+			}
+		})
+	}
+}
+
+func TestErrorsHideThePassword(t *testing.T) {
+	for _, address := range []string{
+		"postgres://app:s3cret%zz@db/shop", "postgres://app:s3cret/x@db/shop", "postgres://app:s3cret#x@db/shop",
+		"postgres://app:x:s3cret?x@db/shop", "postgres://app:x@s3cret@db:port/shop", "postgres://app:s3cret x@db/shop",
+		"postgres://app@db/shop?password=s3cret&sslmode=wrong", "postgres://db?sslpassword=s3cret&pool_max_conns=x",
+		"host=db password = s3cret port=x", `host=db password='x\' s3cret' port=x`, "host=db password=x s3cret",
+		"postgres://app:1/s3cret@db/shop", "postgres://app:1?s3cret@db/shop", "postgres://app:x@s3cret@db/shop",
+		"host=db;user=app;password=s3cret", "jdbc:postgresql://app:s3cret@db/shop?sslmode=disable",
+	} {
+		config, err := pgxpool.ParseConfig(address)
+		if err != nil {
+			_, err = guard.New(t.Context(), address)
+		} else { // pgx has misread the address.
+			config.ConnConfig.LookupFunc = func(context.Context, string) ([]string, error) { return []string{"db"}, nil }
+			config.ConnConfig.DialFunc = func(context.Context, string, string) (net.Conn, error) {
+				return nil, fmt.Errorf("unrecognized parameters %v", config.ConnConfig.RuntimeParams)
+			}
+			g := must(guard.NewWithConfig(t.Context(), config, "guard"))
+			err = g.Check(t.Context())
+			g.Close()
+		}
+		if err == nil || strings.Contains(err.Error(), "s3cret") {
+			t.Errorf("%s: got %v", address, err)
+		}
+	}
+	_, err := guard.New(t.Context(), "postgres://db/shop?sslmode=wrong")
+	if !errors.As(err, new(*pgconn.ParseConfigError)) || !strings.Contains(err.Error(), "sslmode is invalid") {
+		t.Errorf("the error lost its type or reason: %v", err)
+	}
+}
