@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -12,13 +13,26 @@ import (
 // Purge deletes the expired keys in short transactions, and returns their number. Several processes may run it at once.
 // It also logs a warning if keys with a note are overdue for reconciling.
 func (g *Guard) Purge(ctx context.Context) (deleted int, err error) {
+	// Each batch resumes where the last one ended. While a snapshot is open, deleted keys stay in the index.
+	from, resumes := "-infinity", true
 	for !testmode.IsStandingIn() {
 		var count int
-		if _, err = g.call(ctx, time.Minute, statement{text: g.statements["purge"], into: []any{&count}}); err != nil {
+		var last string
+		batch := statement{text: g.statements["purge_batch"], args: []any{from}, into: []any{&count, &last}}
+		if !resumes {
+			batch = statement{text: g.statements["purge"], into: []any{&count}}
+		}
+		if _, err = g.call(ctx, time.Minute, batch); resumes && hasState(err, insufficientPrivilege) {
+			resumes = false // The role may have been granted only purge_expired.
+			continue
+		}
+		if from = cmp.Or(last, from); err != nil {
 			return deleted, fmt.Errorf("purge expired keys: %w", err)
 		}
-		if deleted += count; count == 0 {
+		if deleted == 0 { // After the last batch, this check could read all the deleted keys again.
 			g.logOverdue(ctx)
+		}
+		if deleted += count; count == 0 {
 			break
 		}
 	}
