@@ -144,6 +144,7 @@ func (x *exchange) handleResponse(response *http.Response) error {
 	if err != nil {
 		return err
 	}
+	x.proxy.relocateResponse(x.r, x.rule, response)
 	if whole {
 		x.body.drop()
 	} else {
@@ -185,7 +186,7 @@ func (x *exchange) store(response *http.Response, body []byte, whole bool) error
 	}
 	x.info.Outcome = string(result.Outcome)
 	if result.Outcome != guard.Completed {
-		return replacementResponse{func(w http.ResponseWriter) { x.proxy.respondWithoutClaim(w, x.r, result) }}
+		return replacementResponse{func(w http.ResponseWriter) { x.proxy.respondWithoutClaim(w, x.r, x.rule, result) }}
 	}
 	if response.StatusCode >= http.StatusInternalServerError {
 		x.proxy.logKey(x.ctx, "stored a server error, which every retry will get", x.attempt.Request)

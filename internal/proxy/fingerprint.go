@@ -17,8 +17,8 @@ import (
 const maxPath = 2048
 
 // requestPath returns the method and path to store with the key, or their hash if they are too long.
-func requestPath(r *http.Request) string {
-	path := r.Method + " " + r.URL.EscapedPath()
+func requestPath(method, escapedPath string) string {
+	path := method + " " + escapedPath
 	if len(path) > maxPath {
 		return "sha256:" + digest(path)
 	}

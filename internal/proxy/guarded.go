@@ -63,7 +63,9 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	info.Outcome = string(claim.Outcome)
 	if claim.Outcome != guard.Claimed && claim.Outcome != guard.InDoubt {
 		p.metrics.Claim(metrics.Proxied, info.Outcome)
-		p.respondWithoutClaim(w, r, claim)
+		if claim.Outcome != guard.Mismatch || !p.redirectToStoredPath(w, r, request, hashes) {
+			p.respondWithoutClaim(w, r, rule, claim)
+		}
 		return
 	}
 	// The outcome is Claimed or InDoubt. The metrics count InDoubt as a claim that takes the key over and then ends
@@ -88,10 +90,10 @@ func (p *Proxy) guarded(w http.ResponseWriter, r *http.Request, rule *Rule) {
 }
 
 // respondWithoutClaim responds to a request that does not hold its key.
-func (p *Proxy) respondWithoutClaim(w http.ResponseWriter, r *http.Request, claim guard.Result) {
+func (p *Proxy) respondWithoutClaim(w http.ResponseWriter, r *http.Request, rule *Rule, claim guard.Result) {
 	switch claim.Outcome {
 	case guard.Replay:
-		p.replay(w, r, claim.Response)
+		p.replay(w, r, rule, claim.Response)
 	case guard.Mismatch:
 		httpserver.WriteProblem(w, keyReused.Problem())
 	default:
@@ -120,7 +122,7 @@ func (p *Proxy) read(
 	if refused != nil {
 		return guard.Request{}, nil, refused
 	}
-	return guard.Request{Scope: scope, Key: key, Path: requestPath(r)}, body, nil
+	return guard.Request{Scope: scope, Key: key, Path: requestPath(r.Method, r.URL.EscapedPath())}, body, nil
 }
 
 // rejectStream rejects streaming protocols, which cannot be replayed.

@@ -11,7 +11,7 @@ import (
 )
 
 // forward sends a request to the upstream unguarded. It supports streams, upgrades and trailers.
-func (p *Proxy) forward(w http.ResponseWriter, r *http.Request) {
+func (p *Proxy) forward(w http.ResponseWriter, r *http.Request, rule *Rule) {
 	var sent sentWatch
 	info := httpserver.InfoOf(r.Context())
 	info.Outcome, info.Route = "unguarded", "unguarded"
@@ -27,6 +27,7 @@ func (p *Proxy) forward(w http.ResponseWriter, r *http.Request) {
 		ModifyResponse: func(response *http.Response) error {
 			keepOwnRequestID(w, response)
 			sent.retireAfter(response)
+			p.relocateResponse(r, rule, response)
 			return nil
 		},
 		ErrorHandler: func(w http.ResponseWriter, r *http.Request, err error) {

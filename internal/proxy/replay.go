@@ -15,9 +15,12 @@ import (
 const shortReplay = 1 << 20
 
 // replay sends a stored response in a coding that the client accepts.
-func (p *Proxy) replay(w http.ResponseWriter, r *http.Request, response guard.Response) {
+func (p *Proxy) replay(w http.ResponseWriter, r *http.Request, rule *Rule, response guard.Response) {
 	for name, value := range response.Headers {
 		response.Headers[name] = fromText(value)
+	}
+	if location, ok := response.Headers["Location"]; ok {
+		response.Headers["Location"] = p.relocate(r, rule, response.Status, location)
 	}
 	codings := response.Headers["Content-Encoding"]
 	isLong := false

@@ -36,7 +36,7 @@ func (p *Proxy) route(w http.ResponseWriter, r *http.Request) {
 	case r.Method == http.MethodConnect:
 		httpserver.WriteProblem(w, httpserver.MethodNotAllowed.Problem())
 	case isSafeMethod(r.Method):
-		p.forward(w, r)
+		p.forward(w, r, &p.config.Defaults)
 	case !isUnambiguousPath(r.URL):
 		// The upstream may normalize a path such as /open/../pay to a guarded one. So the guard is required,
 		// whichever route the path seems to match.
@@ -78,7 +78,7 @@ func (p *Proxy) newRuleHandler(path string, rule *Rule) http.Handler {
 		httpserver.InfoOf(r.Context()).Route = path
 		if rule.Guard == Off || (rule.Guard == Optional && !rule.hasKeyAndScope(r.Header)) {
 			p.reportUnguardedKey(r, path, rule)
-			p.forward(w, r)
+			p.forward(w, r, rule)
 			return
 		}
 		p.admission.Admit(func(w http.ResponseWriter, r *http.Request) { p.guarded(w, r, rule) })(w, r)
