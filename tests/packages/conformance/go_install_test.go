@@ -18,6 +18,7 @@ import (
 func TestInstallGo(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)
+	p.env = append(p.env, "CLONE="+findRoot(t))
 	p.run("go mod init shop")
 	p.followReadme("go", "main.go", "go build; exec ./shop")
 	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM charges' "$DATABASE_URL"`), "one charge for each user")
@@ -28,9 +29,9 @@ func TestInstallGo(t *testing.T) {
 		p.run(`cat "$(go list -m -f '{{.Dir}}' github.com/payonce/payonce/clients/go)/LICENSE"`))
 	p.checkScript("go run github.com/payonce/payonce/clients/go/cmd/payonce-guard")
 	p.checkRecipe(`cd "$ROOT"; ` + p.readBlock("docs/sql.md", "-f clients/guard.sql"))
-	p.run(`mkdir cloned; cd cloned; go mod init cloned; cp ../main.go .
-		go mod edit -replace "github.com/payonce/payonce/clients/go=$ROOT/clients/go"
-		` + p.readBlock("clients/go/README.md", " install\n") + "go build")
+	_, install, _ := strings.Cut(p.readBlock("clients/go/README.md", " install\n"), "\n")
+	p.run("mkdir fetched; cd fetched; go mod init fetched; cp ../main.go .\n" +
+		p.readSpan("clients/go/README.md", "go get") + "\n" + install + "go build")
 	p.run(`mkdir earlier; cd earlier; go mod init earlier
 		go get github.com/payonce/payonce/examples/middleware/nethttp; go build github.com/payonce/payonce/examples/middleware/nethttp`)
 

@@ -47,9 +47,7 @@ func TestGoFromACloneAndAModuleArchive(t *testing.T) {
 	p := newProject(t)
 	p.clone()
 	p.write("main.go", p.readBlock(page, " added\n"))
-	install := "\n" + regexp.MustCompile("go get .*").ReplaceAllString(p.readBlock(page, " install\n"), "") + "go build"
-	p.run(`export GOVCS='*:off'; go mod init shop; CLONE=../payonce
-		` + regexp.MustCompile("CLONE").ReplaceAllString(p.readSpan(page, "go mod edit"), "$$CLONE") + install)
+	p.run("export GOVCS='*:off'; go mod init shop; CLONE=../payonce\n" + p.readBlock(page, " install\n") + "go build")
 	p.checkReadmeApp(page, "exec ./shop")
 
 	// The version names the content, because Go's cache never fetches a version twice.
