@@ -110,7 +110,8 @@ func startPrintedGo(t *testing.T, db *pgtest.DB, source string) *target {
 	require.NoError(t, err)
 	s := &target{db: db, schema: "guard", admin: db.Pool(t), log: createLog(t)}
 	s.command, s.env = []string{p.dir + "/app"}, []string{"DATABASE_URL=" + db.URL}
-	s.exec(t, readFile(t, "../../../clients/guard.sql")+";"+goPrintedTables)
+	s.exec(t, readFile(t, "../../../clients/guard.sql"))
+	s.exec(t, goPrintedTables)
 	return s.start(t)
 }
 
