@@ -21,6 +21,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/internal/connect"
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
@@ -94,7 +95,7 @@ func deleteKeys(databaseURL, schema string) error {
 	defer cancel()
 	conn, err := pgx.Connect(ctx, databaseURL)
 	if err != nil {
-		return err
+		return connect.Redact(err)
 	}
 	_, err = conn.Exec(ctx, statement)
 	return errors.Join(err, conn.Close(ctx))
