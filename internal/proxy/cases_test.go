@@ -117,7 +117,8 @@ func keyCases() map[string]conformance {
 			steps: []step{
 				{path: "/strict/pay/", header: sentKey(), want: want{status: 400, code: "idempotency_key_missing"}},
 				{path: "/Strict/Pay", header: sentKey(), want: want{status: 400, code: "idempotency_key_missing"}},
-				{path: "/strict/pay/", want: isMade}, {path: "/strict/pay", want: reused},
+				{path: "/strict/pay/", want: isMade}, {path: "/Strict/Pay/", want: reused},
+				{path: "/strict/pay", want: want{status: 307, header: map[string]string{"Location": "/strict/pay/"}}},
 			},
 		},
 		"a percent-encoded letter is the letter": {
