@@ -20,7 +20,7 @@ func TestInstallGo(t *testing.T) {
 	p := newProject(t)
 	p.env = append(p.env, "CLONE="+findRoot(t))
 	p.run("go mod init shop")
-	p.followReadme("go", "main.go", "go build; exec ./shop")
+	p.followReadme("go", "main.go", "go mod tidy; go build; exec ./shop")
 	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM charges' "$DATABASE_URL"`), "one charge for each user")
 	checkGoExamples(t, p)
 	checkGoRouteRecipes(t, p)

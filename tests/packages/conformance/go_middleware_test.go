@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/clientapps"
@@ -108,7 +109,10 @@ func startPrintedGo(t *testing.T, db *pgtest.DB, source string) *target {
 	_, err := clientapps.Run(t.Context(), module,
 		"go", "build", "-overlay", p.dir+"/overlay.json", "-ldflags=-s -w", "-o", p.dir+"/app", "./printed")
 	require.NoError(t, err)
-	s := &target{db: db, schema: "guard", admin: db.Pool(t), log: createLog(t)}
+	admin, err := pgxpool.New(t.Context(), db.URL)
+	require.NoError(t, err)
+	t.Cleanup(admin.Close)
+	s := &target{db: db, schema: "guard", admin: admin, log: createLog(t)}
 	s.command, s.env = []string{p.dir + "/app"}, []string{"DATABASE_URL=" + db.URL}
 	s.exec(t, readFile(t, "../../../clients/guard.sql"))
 	s.exec(t, goPrintedTables)

@@ -47,7 +47,8 @@ func TestGoFromACloneAndAModuleArchive(t *testing.T) {
 	p := newProject(t)
 	p.clone()
 	p.write("main.go", p.readBlock(page, " added\n"))
-	p.run("export GOVCS='*:off'; go mod init shop; CLONE=../payonce\n" + p.readBlock(page, " install\n") + "go build")
+	p.run("export GOVCS='*:off'; go mod init shop; CLONE=../payonce\n" + p.readBlock(page, " install\n"))
+	p.run(p.readSpan(page, "go mod tidy") + "; go build")
 	p.checkReadmeApp(page, "exec ./shop")
 
 	// The version names the content, because Go's cache never fetches a version twice.
