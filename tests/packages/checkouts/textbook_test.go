@@ -21,6 +21,7 @@ import (
 	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/rig/process"
 	"github.com/payonce/payonce/internal/testkit/psptest"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 // serveStore serves an application of the page's first part. After POST /crash-next, it dies in its next piece of
@@ -48,6 +49,16 @@ store.create_trade, credit.credit_order = create_and_die, credit_and_die
 app = importlib.import_module(sys.argv[1]).app
 app.post("/crash-next")(lambda: flags.append(True))
 app.post("/missed")(lambda: bool(runpy.run_module("missed")))
+if sys.argv[1] == "guarded":
+    import fastapi, guarded, payonce
+
+    @app.post("/validate")
+    @guarded.guard.route(scope="shop")
+    def validate(claim: payonce.Claim, releases: bool, quantity: int = fastapi.Body(embed=True)):
+        if quantity < 1:
+            if releases:
+                claim.release()
+            raise fastapi.HTTPException(400)
 uvicorn.run(app, host="127.0.0.1", port=int(os.environ["PORT"]), log_level="warning")
 `
 
@@ -196,6 +207,9 @@ func TestSwitchFromTheTextbookGuard(t *testing.T) {
 				o.finish(first, second)
 			})
 		}
+		if !tier.Includes(first == second) { // each crash costs a start of Python
+			continue
+		}
 		t.Run(name+"/crash", func(t *testing.T) {
 			o := s.sell(t)
 			o.crash(first, func() { require.Error(t, o.post(first, o.id, o.id).Err) })
@@ -206,6 +220,9 @@ func TestSwitchFromTheTextbookGuard(t *testing.T) {
 	}
 	t.Run("a crash in the webhook", func(t *testing.T) {
 		for _, first := range []*process.Server{s.before, s.after} {
+			if !tier.Includes(first == s.after) {
+				continue
+			}
 			o := s.sell(t)
 			o.start(first, "")
 			o.pay()
@@ -248,6 +265,17 @@ func TestSwitchFromTheTextbookGuard(t *testing.T) {
 			require.Equal(t, http.StatusBadRequest, got.Status, got)
 		}
 		o.finish(s.after)
+	})
+	t.Run("the recipe for invalid input in docs/middleware.md", func(t *testing.T) {
+		client := apiclient.Client{URL: s.after.URL(), Header: http.Header{"Content-Type": {"application/json"}}}
+		for _, test := range []struct {
+			releases, quantity string
+			first, corrected   int
+		}{{"false", "0", 400, 422}, {"true", "0", 400, 200}, {"false", `"x"`, 422, 200}} {
+			path, key := "/validate?releases="+test.releases, rand.Text()
+			require.Equal(t, test.first, postUntilRun(t, client, path, key, `{"quantity":`+test.quantity+`}`).Status)
+			require.Equal(t, test.corrected, postUntilRun(t, client, path, key, `{"quantity":1}`).Status, test)
+		}
 	})
 	t.Run("TRADE_FINISHED after 400 days", func(t *testing.T) {
 		earlier, later := s.sell(t), s.sell(t)
