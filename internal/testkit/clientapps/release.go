@@ -31,7 +31,9 @@ if [ ! -e "$link" ]; then
     git archive --output "$folder/source.tar" "$0" clients examples scripts
     tar -xf "$folder/source.tar" -C "$folder"
     rm "$folder/source.tar"
-    for list in $lists; do cp "$list" "$folder/$(echo "$list" | sed "s|^$suite|clients/conformance|")"; done
+    old=clients/conformance # where releases before 0.9.0 had the suite
+    [ -d "$folder/$old" ] || { old=$suite; git archive "$0" $suite | tar -x -C "$folder"; }
+    for list in $lists; do cp "$list" "$folder/$(echo "$list" | sed "s|^$suite|$old|")"; done
     ln -sn "$folder" "$link" || rm -r "$folder"
 fi
 cd "$link"
