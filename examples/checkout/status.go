@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 )
 
@@ -74,10 +75,15 @@ func (s shop) tracePayment(ctx context.Context, orderID string, order payment) (
 	if err != nil || charges.succeeded == 0 {
 		return "", err
 	}
-	refunds, err := s.addUp(ctx, "refunds", orderID)
-	if order.Reason == "returned" {
-		refunds.succeeded += order.Disputed // the buyer's bank took that back
+	disputes, err := s.addUp(ctx, "disputes", orderID)
+	if err != nil {
+		return "", err
 	}
+	if order.Reason == "returned" { // No dispute is open, and the order's sum also has those from statements.
+		disputes.lost = max(disputes.lost, order.Disputed)
+	}
+	refunds, err := s.addUp(ctx, "refunds", orderID)
+	refunds.succeeded += disputes.lost // The buyer's bank took that back.
 	isRefundDue := order.Disputed == 0 && refunds.failed == 0 && time.Since(order.RefusedAt) < refundStart
 	switch {
 	case err != nil:
@@ -90,29 +96,32 @@ func (s shop) tracePayment(ctx context.Context, orderID string, order payment) (
 	return "held", nil
 }
 
-// sums holds the amounts of an order's charges or refunds, by result.
-type sums struct{ succeeded, unfinished, failed int64 }
+// sums holds the amounts of an order's charges, refunds or disputes, by result.
+type sums struct{ succeeded, unfinished, failed, lost int64 }
 
-// addUp adds up an order's charges or refunds, of which it reads the newest 100.
+// addUp adds up an order's charges, refunds or disputes, of which it reads the newest 100.
 func (s shop) addUp(ctx context.Context, list, orderID string) (sums, error) {
 	type movement struct {
 		Status string `json:"status"`
 		Amount int64  `json:"amount"`
 	}
 	var page struct {
-		Charges []movement `json:"charges"`
-		Refunds []movement `json:"refunds"`
+		Charges  []movement `json:"charges"`
+		Refunds  []movement `json:"refunds"`
+		Disputes []movement `json:"disputes"`
 	}
 	if err := s.payonce.get(ctx, "/v1/"+list+"?order_id="+url.QueryEscape(orderID), &page); err != nil {
 		return sums{}, fmt.Errorf("list the %s of order %q: %w", list, orderID, err)
 	}
 	var total sums
-	for _, m := range append(page.Charges, page.Refunds...) {
+	for _, m := range slices.Concat(page.Charges, page.Refunds, page.Disputes) {
 		switch m.Status {
 		case "succeeded":
 			total.succeeded += m.Amount
 		case "failed":
 			total.failed += m.Amount
+		case "lost":
+			total.lost += m.Amount
 		default:
 			total.unfinished += m.Amount
 		}

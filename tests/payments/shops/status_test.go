@@ -4,6 +4,7 @@ package shops
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ func TestTheBuyersPageTellsTheTruth(t *testing.T) {
 		w.run("cancelled, and paid all the same", w.payAfterCancel)
 		w.run("refunded by staff", w.showStaffRefund)
 		w.run("disputed", w.showDisputes)
+		w.run("disputed and refused", w.showDisputeOfARefusedOrder)
 		w.run("the refund comes back", w.showFailedRefund)
 		w.run("payonce is down", w.showWithoutPayonce)
 	})
@@ -85,6 +87,21 @@ func (w *world) showDisputes(t *testing.T) {
 	requireState("under_review", b)
 	require.NoError(t, w.simulator.Act("stripe", b.readOrderID(), "dispute_lost"))
 	b.awaitInOrder(`"undeliverable_reason":"returned"`)
+	requireState("refunded", b)
+	w.settle()
+}
+
+func (w *world) showDisputeOfARefusedOrder(t *testing.T) {
+	b := w.newPaidBuyer("stripe")
+	require.NoError(t, w.simulator.Act("stripe", b.readOrderID(), "dispute"))
+	b.awaitInOrder(`"undeliverable_reason":"disputed"`)
+	got := w.api.Post(t.Context(), "/v1/orders/"+b.readOrderID()+"/refuse", "", "")
+	require.Equal(t, http.StatusOK, got.Status, got)
+	requireState("under_review", b)
+	require.NoError(t, w.simulator.Act("stripe", b.readOrderID(), "dispute_lost"))
+	w.await("the lost dispute", func() bool {
+		return strings.Contains(w.api.Get(t.Context(), "/v1/disputes?order_id="+b.readOrderID()).Body, `"lost"`)
+	})
 	requireState("refunded", b)
 	w.settle()
 }
