@@ -118,6 +118,7 @@ func (w *world) Observe(provider, op, fault string) {
 	w.count("call", provider, op)
 	if op == opRefund {
 		w.observeDeliveries()
+		w.checkOwed()
 	}
 	w.noteCall(fault != "")
 	if n := len(w.calls); w.recording && n > 0 {

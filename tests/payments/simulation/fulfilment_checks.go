@@ -207,6 +207,7 @@ func (w *world) checkFulfilled(o *order) {
 	}
 	w.checkHandOver(o)
 	w.checkHolds(o)
+	w.checkFinalDeclines(o)
 }
 
 // checkHandOver requires a cause for each case that hands the refund of a refused order over to staff.
@@ -214,6 +215,7 @@ func (w *world) checkHandOver(o *order) {
 	for _, cause := range queryAll[string](o.shop.installation.db, `
 		SELECT CASE WHEN c.kind = 'refusal_blocked' THEN c.detail ->> 'cause'
 		            WHEN r.tries >= 10 THEN 'last_try'
+		            WHEN c.detail ->> 'failure_code' = ANY ($2) THEN 'final_decline'
 		            WHEN EXISTS (SELECT FROM payments.movements AS m
 		                          WHERE m.retry_of = r.refund_id AND m.origin = 'manual' AND m.status = 'failed'
 		                            AND m.trade_no = c.detail ->> 'trade_no') THEN 'reversed'
@@ -221,11 +223,12 @@ func (w *world) checkHandOver(o *order) {
 		  FROM payments.refusals AS r JOIN payments.cases AS c USING (order_id)
 		 WHERE r.order_id = $1
 		   AND (c.kind = 'refusal_blocked' OR c.kind = 'refund_failed' AND c.detail ->> 'refund_id' = r.refund_id)
-		 ORDER BY c.case_id`, o.id) {
+		 ORDER BY c.case_id`, o.id, w.listFinalDeclines()) {
 		w.count("refusal handed over:", cause)
 		some := func(is func(*trade) bool) bool { return slices.ContainsFunc(o.payments(), is) }
 		isTrue := map[string]bool{
 			"last_try":      true,
+			"final_decline": true,
 			"came_back":     some(func(t *trade) bool { return t.Bounced }),
 			"unmarked":      w.walletRules.OmitPassback,
 			"lost_commits":  w.hasRecovered(),

@@ -97,6 +97,8 @@ func (h history) setup() setup {
 	switch h.theme {
 	case fulfilmentTheme:
 		return s.withFulfilment(h.seed)
+	case owedTheme:
+		return s.withRejectedRefunds(h.seed)
 	case backOfficeTheme:
 		return s.withBackOffice(h.seed)
 	case failoverTheme:
@@ -133,6 +135,7 @@ func (l *lab) run(h history) result {
 		if step.faults != 0 {
 			w.armFaults(newRandom("faults", h.seed, n, step.faults))
 		}
+		w.rejectRefunds()
 		w.count("action", h.chosen[n].kind)
 		lines := len(w.timeline)
 		do(newRandom("action", h.seed, n, step.action))
@@ -141,6 +144,7 @@ func (l *lab) run(h history) result {
 			w.deliverOutboxes()
 		}
 		w.disarmFaults()
+		w.checkOwed()
 		if w.backOffice {
 			w.checkOpenAdvice()
 		}

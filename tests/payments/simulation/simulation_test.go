@@ -23,7 +23,7 @@ var (
 	shrinks   = flag.Uint("shrinks", 3, "number of different violations to shrink")
 	timelines = flag.Bool("timelines", false, "print the timeline of every history")
 	losses    = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
-	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits, failovers, outages, renewals or transfers; fulfilment applies to every seed")
+	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits, failovers, outages, renewals or transfers; fulfilment and rejected-refunds apply to every seed")
 	only      = flag.String("only", "", "print only the timelines of violations that match this expression")
 )
 
@@ -41,6 +41,8 @@ func TestHistories(t *testing.T) {
 		h := newHistory(seed)
 		if theme(*themes) == fulfilmentTheme {
 			h = newFulfilmentHistory(seed)
+		} else if theme(*themes) == owedTheme {
+			h = newOwedHistory(seed)
 		}
 		if *losses && h.setup().losses == 0 || *themes != "" && h.theme != theme(*themes) {
 			continue
@@ -113,7 +115,7 @@ func report(t *testing.T, l *lab, h history, got result, signature string) {
 		got = l.run(h)
 	}
 	only := signature
-	if h.theme == fulfilmentTheme {
+	if h.theme == fulfilmentTheme || h.theme == owedTheme {
 		only += " -theme " + string(h.theme)
 	}
 	t.Errorf("%s, seed %d, %d steps\n%s\nrepeat: make simulate SIMULATE='-seed %d -histories 1 -only %s'",
