@@ -82,7 +82,7 @@ func TestGrantsOfAReleaseSurvive(t *testing.T) {
 // runRepairQuery runs the query under a heading of the page about earlier installs, and returns its rows.
 func runRepairQuery(t *testing.T, db *pgtest.DB, heading string) []string {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/installer-repair.md")
+	page, err := os.ReadFile("../../../docs/earlier-releases.md")
 	require.NoError(t, err)
 	query := regexp.MustCompile("(?s)## " + heading + ".*?```sql(.*?)```").FindSubmatch(page)[1]
 	output, err := psql(t, db.URL, `\a \t`+string(query))
