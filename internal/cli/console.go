@@ -145,13 +145,14 @@ func (s *settings) openConsolePool(ctx context.Context, databaseURL string) (*pg
 			return nil, err
 		}
 	}
-	config, err := pgxpool.ParseConfig(databaseURL)
+	config, err := postgres.ParseConfig(databaseURL)
 	if err != nil {
-		return nil, fmt.Errorf("read the database URL: %w", err)
+		return nil, err
 	}
 	config.MaxConns = min(config.MaxConns, consoleConnections)
-	if !onReplica {
-		postgres.RequirePrimary(config)
+	postgres.PingIdle(config)
+	if onReplica {
+		return postgres.OpenConfig(ctx, config)
 	}
-	return postgres.OpenConfig(ctx, config)
+	return postgres.OpenPrimary(ctx, config)
 }

@@ -12,10 +12,10 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/database/localpg"
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/demo/unguarded"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/rig/demoenv"
@@ -142,10 +142,10 @@ func (d *Demo) makeDatabase(ctx context.Context, server string) (drop func() err
 
 func (d *Demo) fillDatabase(ctx context.Context) error {
 	var err error
-	if d.db, err = pgxpool.New(ctx, d.databaseURL); err != nil {
+	if d.db, err = postgres.Open(ctx, d.databaseURL); err != nil {
 		return fmt.Errorf("open the demo's database: %w", err)
 	}
-	conn, err := pgx.Connect(ctx, d.databaseURL)
+	conn, err := postgres.Connect(ctx, d.databaseURL)
 	if err != nil {
 		return fmt.Errorf("connect to the demo's database: %w", err)
 	}
@@ -163,7 +163,7 @@ func (d *Demo) fillDatabase(ctx context.Context) error {
 }
 
 func execute(ctx context.Context, databaseURL, sql string) error {
-	conn, err := pgx.Connect(ctx, databaseURL)
+	conn, err := postgres.Connect(ctx, databaseURL)
 	if err != nil {
 		return fmt.Errorf("connect to the database: %w", err)
 	}

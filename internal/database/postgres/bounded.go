@@ -26,6 +26,9 @@ const maxCallTime = 5 * time.Second
 // it.
 const idleCheckInterval = 50 * time.Millisecond
 
+// readOnlyTransaction is the SQLSTATE of a write on a server that takes none.
+const readOnlyTransaction = "25006"
+
 // Bounded makes calls through a pool, and limits how long each waits for a free connection. When the database is
 // slow, requests then fail early instead of piling up.
 type Bounded struct {
@@ -124,7 +127,11 @@ func (r *releasing) Scan(into ...any) error {
 
 // IsUnsent reports whether a failed call never reached the database.
 func IsUnsent(err error) bool {
-	return errors.Is(err, ErrBusy) || pgconn.SafeToRetry(err)
+	if _, ok := errors.AsType[unsent](err); ok || errors.Is(err, ErrBusy) {
+		return true
+	}
+	// With the simple protocol, pgx also reports "conn closed", and calls it safe to retry, after it has sent the call.
+	return pgconn.SafeToRetry(err) && !errors.Is(err, pgconn.ErrConnClosed)
 }
 
 // IsLockTimeout reports whether a call was rolled back because it waited too long for a lock.
@@ -157,8 +164,8 @@ func IsRetryable(err error) bool {
 	case "57P01", "57P02", "57P03", // shutting down, crashed, starting up
 		"55P03", "57014", // lock_timeout, statement_timeout
 		"40001", "40P01", // serialization failure, deadlock
-		"25006",      // read only: a standby that has not been promoted yet
-		unreplicated: // committed here, but perhaps not on the standby
+		readOnlyTransaction, // a standby that has not been promoted yet
+		unreplicated:        // committed here, but perhaps not on the standby
 		return true
 	case "XX000":
 		// When PostgreSQL crashes, Citus uses this generic error code, so only the message identifies the crash.

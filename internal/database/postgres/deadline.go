@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/multitracer"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/timeouts"
@@ -22,28 +21,19 @@ const (
 	pingTimeout = 3 * time.Second
 )
 
-// OpenForServer is like OpenConfig, but for a long-running process that must survive a failover.
+// OpenForServer is like OpenPrimary, but for a long-running process that must survive a failover.
 //
 // When the primary loses power, connections to it stay open but never respond. Every call therefore gets a deadline,
 // and a timeout triggers a check of all idle connections.
-//
-// During a failover, the database's host name may resolve to a standby for a while. The pool therefore refuses to
-// connect to a read-only server.
 func OpenForServer(ctx context.Context, config *pgxpool.Config, statements ...string) (*pgxpool.Pool, error) {
-	RequirePrimary(config)
 	deadlines, tracing := new(deadlineTracer), config.ConnConfig.Tracer
 	config.ConnConfig.Tracer = deadlines
 	if tracing != nil {
 		config.ConnConfig.Tracer = multitracer.New(deadlines, tracing)
 	}
-	pool, err := OpenConfig(ctx, config, statements...)
+	pool, err := OpenPrimary(ctx, config, statements...)
 	deadlines.pool.Store(pool)
 	return pool, err
-}
-
-// RequirePrimary makes a pool refuse connections to a server that takes no writes.
-func RequirePrimary(config *pgxpool.Config) {
-	config.ConnConfig.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 }
 
 type callTimeoutKey struct{}

@@ -23,6 +23,7 @@ type Relay struct {
 	accepted  atomic.Uint64
 	// epoch counts the calls of Silence. A connection forwards only during the epoch in which it was opened.
 	epoch atomic.Int64
+	isOff atomic.Bool
 	stop  context.CancelFunc
 }
 
@@ -59,6 +60,15 @@ func (r *Relay) Address() string { return r.listener.Addr().String() }
 // Silence makes every open connection drop its data for ever, without telling the client. New connections work.
 func (r *Relay) Silence() { r.epoch.Add(1) }
 
+// SwitchOff is like Silence, but new connections get no response either, until SwitchOn.
+func (r *Relay) SwitchOff() {
+	r.isOff.Store(true)
+	r.Silence()
+}
+
+// SwitchOn makes new connections work again.
+func (r *Relay) SwitchOn() { r.isOff.Store(false) }
+
 // Close ends all connections.
 func (r *Relay) Close() {
 	_ = r.listener.Close()
@@ -68,6 +78,10 @@ func (r *Relay) Close() {
 func (r *Relay) forward(ctx context.Context, client net.Conn, requests, responses Copier) {
 	epoch := r.epoch.Load()
 	isLive := func() bool { return r.epoch.Load() == epoch }
+	if r.isOff.Load() {
+		context.AfterFunc(ctx, func() { _ = client.Close() }) // even a client that gives up gets no response
+		return
+	}
 	server := r.dial(ctx)
 	if server == nil {
 		_ = client.Close()
