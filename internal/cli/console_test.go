@@ -31,7 +31,7 @@ func TestTheConsoleIsMisconfigured(t *testing.T) {
 		says string
 	}{
 		"short password":        {env: "short", says: "shorter than 12 characters"},
-		"no such file":          {args: []string{"--console-password-file", "/none"}, says: "/none"},
+		"no such file":          {args: []string{"--console-password-file", "/none"}, says: "no such file"},
 		"operators of no proxy": {args: []string{"--console-operators", "ann"}, env: "a password of tests", says: "--console-user-header"},
 		"header alone":          {args: []string{"--console-user-header", "X-User"}, says: "--console-trusted-proxies"},
 		"no such network":       {args: []string{"--console-trusted-proxies", "proxy"}, says: `trusted proxy "proxy"`},

@@ -89,7 +89,7 @@ func (s *proxySettings) proxy(
 	}
 	upstream, err := url.Parse(s.upstream)
 	if err != nil {
-		return fmt.Errorf("--upstream must be http://HOST or https://HOST: %w", err)
+		return errors.New("--upstream must be http://HOST or https://HOST") // err would quote a password in the URL
 	}
 	databaseURL, stopDatabase, err := s.openDatabase(ctx, log)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/payonce/payonce/internal/config/secret"
 	"github.com/payonce/payonce/internal/config/textfile"
 )
 
@@ -41,7 +42,7 @@ func (c *certificate) load() (replaced bool, err error) {
 	for i, path := range []string{c.certFile, c.keyFile} {
 		content, err := os.ReadFile(path) //nolint:gosec // the operator names the files
 		if err != nil {
-			return false, err
+			return false, fmt.Errorf("%s: %w", []string{"certificate", "key"}[i], secret.HidePath(err))
 		}
 		if content, err = textfile.Decode(content); err != nil {
 			return false, fmt.Errorf("%s: %w", path, err)

@@ -169,3 +169,11 @@ func (e entry) settings(dir string, known ...string) (map[string]string, error) 
 	}
 	return values, nil
 }
+
+// nameFile adds the merchants file's path to an error, unless the setting holds the file's content, with its secrets.
+func nameFile(path string, err error) error {
+	if strings.ContainsAny(path, "\n{") {
+		return fmt.Errorf("--merchants: %w (the setting must be a path, not the file's content)", err)
+	}
+	return fmt.Errorf("%s: %w", path, err)
+}

@@ -123,7 +123,7 @@ func (s Source) Load() (Set, error) {
 	}
 	entries, err := readFile(s.Path)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", s.Path, err)
+		return nil, nameFile(s.Path, err)
 	}
 	for _, e := range entries {
 		if set[e.key], err = s.loadMerchant(e, used); err != nil {
@@ -143,7 +143,7 @@ func IsListed(path, merchant string) (bool, error) {
 func ListNames(path string) ([]string, error) {
 	entries, err := readFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, nameFile(path, err)
 	}
 	names := make([]string, len(entries))
 	for i, e := range entries {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 
@@ -35,9 +36,18 @@ func ReadEither(env func(name string) string, name, pathName string) (value stri
 		return value, value != "", nil
 	}
 	if value, err = readFile(path); err != nil {
-		return "", true, fmt.Errorf("%s: %w", pathName, err)
+		return "", true, fmt.Errorf("%s: %w", pathName, HidePath(err))
 	}
 	return value, true, nil
+}
+
+// HidePath removes the path from a file's error, because a setting that names a file may hold the secret by mistake.
+func HidePath(err error) error {
+	if failed, ok := errors.AsType[*fs.PathError](err); ok {
+		return fmt.Errorf("cannot %s the file: %w (the setting must be a path, not the file's content)",
+			failed.Op, failed.Err)
+	}
+	return err
 }
 
 func readFile(path string) (string, error) {
@@ -48,7 +58,7 @@ func readFile(path string) (string, error) {
 	defer func() { _ = file.Close() }()
 	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))
 	if err != nil {
-		return "", fmt.Errorf("read the secret: %w", err)
+		return "", err
 	}
 	if len(content) > maxFile {
 		return "", fmt.Errorf("%s is larger than %d bytes, too large for a secret: is it the right file?", path, maxFile)

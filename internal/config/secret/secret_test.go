@@ -36,8 +36,9 @@ func TestSecretFromVariableOrFile(t *testing.T) {
 		"cut UTF-16":       {variables: map[string]string{"S_FILE": file("\xff\xfeh\x00u")}, given: true, wrong: "begins as UTF-16"},
 		"no UTF-8":         {variables: map[string]string{"S_FILE": file("h\xfcsh")}, value: "h\xfcsh", given: true},
 		"both":             {variables: map[string]string{"S": "hush", "S_FILE": file("hush")}, given: true, wrong: "S and S_FILE are both set"},
-		"no such file":     {variables: map[string]string{"S_FILE": missing}, given: true, wrong: "S_FILE: open " + missing},
-		"a folder":         {variables: map[string]string{"S_FILE": t.TempDir()}, given: true, wrong: "S_FILE: read the secret"},
+		"no such file":     {variables: map[string]string{"S_FILE": missing}, given: true, wrong: "no such file"},
+		"no path":          {variables: map[string]string{"S_FILE": "/hush/hush"}, given: true, wrong: "S_FILE: cannot open"},
+		"a folder":         {variables: map[string]string{"S_FILE": t.TempDir()}, given: true, wrong: "S_FILE: cannot read"},
 		"empty file":       {variables: map[string]string{"S_FILE": file(" \n")}, given: true, wrong: "is empty"},
 		"too large a file": {variables: map[string]string{"S_FILE": file(strings.Repeat("hush", 20000))}, given: true, wrong: "larger than 65536 bytes"},
 	} {
