@@ -104,6 +104,9 @@ func (v *visit) keyPage(status int, scope, name string, form resolveForm, proble
 	if err != nil {
 		return err
 	}
+	if !v.canWrite {
+		hideTimelineQueries(story)
+	}
 	body := keyBody{
 		KeyTimeline: story, Scope: scope, Name: name, End: form, Problems: problems,
 		Days: groupByDay(v.locale(), v.listKeyLines(story)),

@@ -145,6 +145,9 @@ func (v *visit) exportKeys(filter operator.Filter) error {
 	if err != nil || len(keys) == filter.Limit {
 		return cmp.Or(err, errTooManyKeys)
 	}
+	if !v.canWrite {
+		hideQueries(keys)
+	}
 	v.w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 	v.w.Header().Set("Content-Disposition", `attachment; filename="keys.csv"`)
 	return csvexport.WriteRecords(v.w, keys)
@@ -154,6 +157,7 @@ func (v *visit) fillKeyList(body *keysBody, filter operator.Filter) (err error) 
 	if body.KeyPage, err = v.desk.PageKeys(v.r.Context(), filter, operator.MaxSearched); err != nil {
 		return err
 	}
+	hideQueries(body.Keys)
 	for _, key := range body.Keys {
 		facts := labelNote(key.Note)
 		body.Rows = append(body.Rows, keyRow{
@@ -175,6 +179,9 @@ func (v *visit) fillKeyList(body *keysBody, filter operator.Filter) (err error) 
 	}
 	if len(body.Keys) == 0 {
 		body.Hint, err = v.desk.ExplainNoMatch(v.r.Context(), v.language, filter)
+		if filter.Route != "" {
+			body.Hint = hideQuery(body.Hint) // it ends with the newest request
+		}
 	}
 	return err
 }

@@ -71,7 +71,11 @@ func (c *Console) logIn(v *visit) error {
 		form.Problem = v.text("login_wrong")
 		return v.loginPage(http.StatusForbidden, form)
 	}
-	c.throttle.reset(from, now)
+	if login.canWrite {
+		c.throttle.reset(from, now)
+	} else {
+		c.throttle.forgive(from, now)
+	}
 	token, err := login.begin(name, now)
 	if err != nil {
 		return err

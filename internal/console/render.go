@@ -103,6 +103,7 @@ func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 		"left":      func(t, now time.Time) int64 { return max(0, int64(t.Sub(now)/time.Second)) },
 		"orderURL":  orderURL,
 		"keyURL":    keyURL,
+		"hideQuery": hideQuery,
 		"keyURLOf":  func(scope, key *string) string { return keyURL(*scope, *key) },
 		"nowOf":     func(key *operator.Key) time.Time { return key.CreatedAt.Add(key.Age) },
 		"movements": movements,

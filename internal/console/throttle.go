@@ -4,8 +4,6 @@ import (
 	"net/netip"
 	"sync"
 	"time"
-
-	"golang.org/x/time/rate"
 )
 
 const (
@@ -19,29 +17,38 @@ const (
 
 // throttle slows down whoever guesses passwords.
 type throttle struct {
-	mu     sync.Mutex
-	byAddr map[netip.Prefix]*rate.Limiter
+	mu sync.Mutex
+	// byAddr holds the time at which an address has its whole burst again. Each attempt adds guessInterval.
+	byAddr map[netip.Prefix]time.Time
 }
 
-func newThrottle() *throttle { return &throttle{byAddr: map[netip.Prefix]*rate.Limiter{}} }
+func newThrottle() *throttle { return &throttle{byAddr: map[netip.Prefix]time.Time{}} }
 
 // attempt counts a login attempt. It returns how long the address must wait, or zero if the attempt is allowed.
 func (t *throttle) attempt(from netip.Addr, now time.Time) time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	name := t.bucketFor(from, now)
-	limiter, ok := t.byAddr[name]
-	if !ok {
-		limiter = rate.NewLimiter(rate.Every(guessInterval), burst)
-		t.byAddr[name] = limiter
+	owed := max(0, t.byAddr[name].Sub(now))
+	if wait := owed - (burst-1)*guessInterval; wait > 0 {
+		return wait
 	}
-	if limiter.AllowN(now, 1) {
-		return 0
-	}
-	return time.Duration((1 - limiter.TokensAt(now)) * float64(guessInterval))
+	t.byAddr[name] = now.Add(owed + guessInterval)
+	return 0
 }
 
-// reset forgets the attempts of an address after a successful login.
+// forgive takes back one attempt of an address, after it has logged in with the read-only password. Its wrong attempts
+// still count, because they may have been guesses at the operators' password.
+func (t *throttle) forgive(from netip.Addr, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	name := t.bucketFor(from, now)
+	if rested, known := t.byAddr[name]; known {
+		t.byAddr[name] = rested.Add(-guessInterval)
+	}
+}
+
+// reset forgets the attempts of an address after it has logged in with the operators' password.
 func (t *throttle) reset(from netip.Addr, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -62,8 +69,8 @@ func (t *throttle) bucketFor(from netip.Addr, now time.Time) netip.Prefix {
 	if _, known := t.byAddr[prefix]; known || len(t.byAddr) < maxThrottled {
 		return prefix
 	}
-	for name, limiter := range t.byAddr {
-		if limiter.TokensAt(now) >= burst {
+	for name, rested := range t.byAddr {
+		if !rested.After(now) {
 			delete(t.byAddr, name)
 		}
 	}
