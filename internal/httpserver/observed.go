@@ -107,7 +107,8 @@ func Observed(log *slog.Logger, count *metrics.Metrics, next http.Handler) http.
 			took := time.Since(start)
 			count.Request(info.Route, r.Method, recorder.status, took)
 			info.describe(trace.SpanFromContext(ctx), r.Method)
-			log.InfoContext(ctx, "request", "method", r.Method, "path", Truncate(r.URL.Path), "status", recorder.status,
+			log.InfoContext(ctx, "request", "method", Truncate(r.Method), "path", Truncate(r.URL.Path),
+				"status", recorder.status,
 				"bytes", recorder.bytes, "duration_ms", milliseconds(took), "scope", info.Scope, "api_key", info.APIKey, "outcome", info.Outcome)
 		}()
 		defer func() {
