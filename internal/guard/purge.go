@@ -14,7 +14,10 @@ import (
 )
 
 const (
-	jobSQL   = `SELECT coalesce(active, false) FROM guard.purge_job()`
+	// An active job may still never run, for example after pg_cron's scheduler was terminated.
+	jobSQL = `
+SELECT coalesce(active AND last_status = 'succeeded' AND last_run_at > pg_catalog.now() - interval '25 hours', false)
+  FROM guard.purge_job()`
 	purgeSQL = `CALL guard.purge()`
 	limitSQL = `SELECT extract(epoch FROM current_setting('statement_timeout')::interval)::float8`
 )
@@ -27,8 +30,8 @@ const (
 )
 
 // Purge deletes expired keys immediately and then once per interval, until ctx ends. It skips a round while pg_cron's
-// purge job is active, and does nothing if interval is 0. Errors are only logged, because requests are answered
-// correctly even if expired keys remain.
+// purge job is active and its last run, within 25 hours, succeeded. It does nothing if interval is 0. Errors are only
+// logged, because requests are answered correctly even if expired keys remain.
 func Purge(ctx context.Context, pool *pgxpool.Pool, interval time.Duration, log *slog.Logger) {
 	for interval > 0 {
 		wait := interval
