@@ -9,6 +9,7 @@ import (
 
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/cli/terminal"
+	"github.com/payonce/payonce/internal/merchants"
 )
 
 func newAPIKey() *cobra.Command {
@@ -31,7 +32,9 @@ func newAPIKeyCreate() *cobra.Command {
 A merchant can have several keys, so you can rotate them without downtime.
 
 --may read allows reading. --may charge also allows creating, charging and
-cancelling orders. --may refund also allows refunds, refusals and stock changes.`,
+cancelling orders. --may refund also allows refunds, refusals and stock changes.
+
+With --merchants, it warns on standard error if that file does not list the merchant.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
@@ -39,6 +42,7 @@ cancelling orders. --may refund also allows refunds, refusals and stock changes.
 				if err != nil {
 					return err
 				}
+				s.warnIfUnlisted(cmd, merchant)
 				return printResult(cmd, struct {
 					Key      string `json:"api_key"`
 					Merchant string `json:"merchant"`
@@ -48,12 +52,26 @@ cancelling orders. --may refund also allows refunds, refusals and stock changes.
 		},
 	}
 	s.databaseFlags(cmd.Flags())
+	s.merchantsFlag(cmd.Flags())
 	cmd.Flags().StringVar(&merchant, "merchant", "", "merchant that owns the key")
 	cmd.Flags().StringVar(&label, "label", "", "what the key is for")
 	cmd.Flags().StringVar(&may, "may", string(apikeys.MayRefund), "permission: read, charge (and read) or refund (all)")
 	addFormatFlags(cmd)
 	_ = cmd.MarkFlagRequired("merchant")
 	return cmd
+}
+
+// warnIfUnlisted exposes a misspelled merchant. It writes to standard error, because the output is often a key file.
+func (s *settings) warnIfUnlisted(cmd *cobra.Command, merchant string) {
+	if s.merchantsFile == "" {
+		return
+	}
+	if isListed, err := merchants.IsListed(s.merchantsFile, merchant); err != nil {
+		cmd.PrintErrf("warning: cannot tell whether merchant %q is listed: %v\n", merchant, err)
+	} else if !isListed {
+		cmd.PrintErrf("warning: %s does not list merchant %q, so this key's payments go to the shared accounts. "+
+			"If the name is misspelled, revoke the key.\n", s.merchantsFile, merchant)
+	}
 }
 
 func newAPIKeyList() *cobra.Command {

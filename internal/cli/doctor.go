@@ -28,7 +28,7 @@ privileges, unresolved charges, undelivered webhooks. It changes nothing.
 docs/reference/doctor.md lists all that it can find.
 
 With --merchants it validates that file, and finds unresolved payments whose provider
-account is missing.
+account is missing. It also names the merchants with an API key that the file lacks.
 
 With --ask-providers it also tries the calls that payonce needs at each configured
 provider, and says which setting, product or permission is missing. That moves no
@@ -96,7 +96,9 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 		}
 		accounts, err := doctor.CheckAccounts(ctx, conn, set.Providers())
 		report = report.With(accounts)
-		return errors.Join(err, set.CheckComplete(ctx, conn, nil))
+		unlisted, unchecked := doctor.CheckUnlisted(ctx, conn, set.Providers())
+		report.Findings = append(report.Findings, unlisted...)
+		return errors.Join(err, unchecked, set.CheckComplete(ctx, conn, nil))
 	})
 	return report, err
 }

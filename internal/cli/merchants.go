@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -56,11 +57,15 @@ func lookupIn(variables map[string]string) providers.Environment {
 }
 
 // watchAccounts logs a warning if an unresolved payment needs a provider account that is not configured. It also warns
-// of unsigned merchant webhooks and of expiring certificates.
+// of unlisted merchants, unsigned merchant webhooks and expiring certificates.
 func watchAccounts(ctx context.Context, db guard.DB, set merchants.Set, log *slog.Logger) {
 	report, err := doctor.CheckAccounts(ctx, db, set.Providers())
-	if err != nil && ctx.Err() == nil {
+	unlisted, unchecked := doctor.CheckUnlisted(ctx, db, set.Providers())
+	if err = errors.Join(err, unchecked); err != nil && ctx.Err() == nil {
 		log.WarnContext(ctx, "could not check the provider accounts", "error", err)
+	}
+	for _, finding := range unlisted {
+		log.WarnContext(ctx, "unlisted merchants are paid through the shared accounts", "detail", finding.What)
 	}
 	for _, finding := range report.Findings {
 		log.WarnContext(ctx, "a provider account is missing", "detail", finding.What)

@@ -84,6 +84,11 @@ const (
 	ProviderWorks        Code = "provider_works"
 
 	ProviderCertificateExpiring Code = "provider_certificate_expiring"
+
+	EncodingNotUTF8  Code = "encoding_not_utf8"
+	ConnectOpen      Code = "connect_open"
+	PurgeJobStalled  Code = "purge_job_stalled"
+	MerchantUnlisted Code = "merchant_unlisted"
 )
 
 // explanation is what all findings with the same Code share: the severity, why it matters, and what to do.
@@ -179,15 +184,27 @@ var catalogue = map[Code]explanation{
 	GrantsMissing: {Problem, "The server works as a member of payonce_app. Without these privileges its requests fail.",
 		"Run `payonce migrate` as the owner: it grants them again."},
 	RoleWithoutGrants: {Warning, "A server that uses this role fails, and the doctor could not look at everything.",
-		"GRANT payonce_app TO the role, or run the doctor with the server's URL."},
+		"Run the doctor with the server's URL, or GRANT payonce_app TO the server's role. A service that uses only " +
+			"the guard needs no such grant, which would let it read and refund orders."},
+	ConnectOpen: {Note, "Roles belong to the whole cluster. A member of payonce_app that serves another " +
+		"database can connect to this one too, read its orders and stored responses, and cause refunds.",
+		"As the owner, GRANT CONNECT ON DATABASE to each role that works here, including those of a pooler, " +
+			"backups and monitoring. Then REVOKE CONNECT ON DATABASE from PUBLIC: docs/deploy.md#roles."},
+	EncodingNotUTF8: {Note, "payonce sends UTF-8. Requests and provider webhooks with other than ASCII text can fail.",
+		"Remove any other client_encoding from the URL, role and database. If the server encoding differs, restore " +
+			"a dump into a database that was created with ENCODING 'UTF8' TEMPLATE template0."},
 	GrantsTooWide: {Warning, "This role may do more than a server needs: who takes the server over can free a key, so that an order is " +
 		"charged again, or read another merchant's responses.",
 		"REVOKE what is named here, or run `payonce migrate` as the owner, which sets the privileges again."},
 	PurgeLate: {Warning, "Expired keys are not purged. Responses stay correct, but the table keeps growing.",
-		"Run `payonce serve`, or schedule it with SELECT guard.schedule_purge(). To delete them now: CALL guard.purge()."},
+		"If a finding about pg_cron's job follows, fix that. Otherwise run `payonce serve` with --purge-every " +
+			"above 0, or schedule it with SELECT guard.schedule_purge(). To delete them now: CALL guard.purge()."},
+	PurgeJobStalled: {Note, "pg_cron's job is active, but does not run. `payonce serve` deletes expired keys instead.",
+		"If the scheduler is not running, restart PostgreSQL: pg_cron may not restart it after pg_terminate_backend. " +
+			"Otherwise check the job's schedule, cron.launch_active_jobs and cron.log_run."},
 	PurgeJobInactive: {Warning, "pg_cron's job that deletes expired keys is switched off. `payonce serve` deletes them instead.",
 		"As the owner, switch it on with SELECT guard.schedule_purge(), or remove it with guard.unschedule_purge()."},
-	PurgeJobFailing: {Warning, "pg_cron could not delete expired keys the last time, and `payonce serve` leaves that to pg_cron.",
+	PurgeJobFailing: {Warning, "pg_cron could not delete expired keys the last time. `payonce serve` does it instead.",
 		"Read the message. The job runs as the owner of schema guard, who must be allowed to log in."},
 	PurgeJobMissing: {Note, "pg_cron is here, but does not delete expired keys. `payonce serve` does it instead.",
 		"Nothing. If pg_cron is to do it: SELECT guard.schedule_purge() as the owner."},
@@ -215,6 +232,10 @@ var catalogue = map[Code]explanation{
 		"Run `payonce migrate`, which advances the counters."},
 	AccountMissing: {Problem, "A charge or refund can be resolved only through the provider account that it was made with.",
 		"Configure that account again, and give `doctor` the same environment as `serve`: docs/merchants.md."},
+	MerchantUnlisted: {Note, "An unlisted merchant's payments go to the shared provider accounts, and its webhooks " +
+		"to --outbox-url. If its name is misspelled, another business gets its money.",
+		"Nothing, if that is intended. Otherwise revoke its keys with `payonce apikey revoke`, and create one with " +
+			"the name in the merchants file, in the same letter case: docs/merchants.md."},
 	// Unsigned webhooks are allowed, so this is a note. A warning would change the exit code that scripts rely on.
 	WebhooksUnsigned: {Note, "A shop that verifies signatures rejects every webhook, so paid orders may not ship. " +
 		"Any other shop cannot tell a forged webhook from a real one.",

@@ -154,7 +154,20 @@ var chinese = map[Code]Translation{
 	},
 	RoleWithoutGrants: {
 		"当前角色缺少权限", "使用该角色的服务器无法工作，诊断也未能检查全部项目。",
-		"请向该角色授予 payonce_app，或使用服务器的 URL 运行诊断。",
+		"请使用服务器的 URL 运行诊断，或向服务器的角色授予 payonce_app。只使用 guard 的服务不需要该授权，否则它将能读取订单并退款。",
+	},
+	ConnectOpen: {
+		"任何角色都可以连接该数据库", "角色属于整个集群。服务于其他数据库的 payonce_app 成员也能连接该数据库，读取订单和已保存的响应，并触发退款。",
+		"请以所有者身份向在此工作的每个角色（包括连接池、备份和监控的角色）执行 GRANT CONNECT ON DATABASE，" +
+			"再对 PUBLIC 执行 REVOKE CONNECT ON DATABASE：见 docs/deploy.md#roles。",
+	},
+	EncodingNotUTF8: {
+		"编码不是 UTF8", "payonce 发送 UTF-8。含非 ASCII 文本的请求和渠道通知可能失败。",
+		"请从 URL、角色和数据库中去掉其他 client_encoding。若服务器编码不同，请将转储恢复到以 ENCODING 'UTF8' TEMPLATE template0 创建的数据库。",
+	},
+	MerchantUnlisted: {
+		"有商户不在商户文件中", "未列出商户的款项进入共用的渠道账户，其 webhook 发往 --outbox-url。若名称拼写有误，钱会进入其他商家的账户。",
+		"若确属有意，无需处理。否则请用 `payonce apikey revoke` 吊销其密钥，再按商户文件中的名称（区分大小写）创建：见 docs/merchants.md。",
 	},
 	GrantsTooWide: {
 		"角色的权限过大", "该角色的权限超出服务器所需：控制服务器的人可以释放幂等键使订单被再次扣款，或读取其他商户的响应。",
@@ -162,14 +175,20 @@ var chinese = map[Code]Translation{
 	},
 	PurgeLate: {
 		"过期的幂等键未被清理", "响应仍然正确，但表会持续增长。",
-		"请运行 `payonce serve`，或用 SELECT guard.schedule_purge() 设置定时清理。立即清理：CALL guard.purge()。",
+		"若另有关于 pg_cron 任务的检查结果，请先处理它。否则请运行 `payonce serve`（--purge-every 须大于 0），" +
+			"或用 SELECT guard.schedule_purge() 设置定时清理。立即清理：CALL guard.purge()。",
+	},
+	PurgeJobStalled: {
+		"pg_cron 的清理任务没有运行", "pg_cron 的任务已启用，但没有运行。过期的幂等键改由 `payonce serve` 删除。",
+		"若调度进程未运行，请重启 PostgreSQL：pg_terminate_backend 之后 pg_cron 可能不会重启它。" +
+			"否则请检查任务的计划、cron.launch_active_jobs 和 cron.log_run。",
 	},
 	PurgeJobInactive: {
 		"pg_cron 的清理任务已停用", "过期的幂等键改由 `payonce serve` 删除。",
 		"请以所有者身份用 SELECT guard.schedule_purge() 启用它，或用 guard.unschedule_purge() 删除它。",
 	},
 	PurgeJobFailing: {
-		"pg_cron 的清理任务失败", "pg_cron 上次未能删除过期的幂等键，而 `payonce serve` 已将清理交给 pg_cron。",
+		"pg_cron 的清理任务失败", "pg_cron 上次未能删除过期的幂等键，改由 `payonce serve` 删除。",
 		"请查看消息。该任务以 guard 模式所有者的身份运行，该角色必须可以登录。",
 	},
 	PurgeJobMissing: {

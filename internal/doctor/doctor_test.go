@@ -104,6 +104,7 @@ const (
 var inAnyDatabase = []proof{
 	{CheckFailed, sql(`DROP FUNCTION guard.stats()`)},
 	{ReadOnly, thenAnew(here(`ALTER DATABASE %I SET default_transaction_read_only = on`))},
+	{EncodingNotUTF8, sql(`SET client_encoding = 'SQL_ASCII'`)},
 	{SchemaMissing, sql(`DROP SCHEMA payments CASCADE; DROP SCHEMA guard CASCADE`)},
 	{SchemaOld, sql(`UPDATE public.payonce_schema_version SET version = 1`)},
 	{PublicKeyValid, sql(`SELECT payments.create_api_key(sha256('sk_dev_payonce'), 'dev')`)},
@@ -243,6 +244,7 @@ func makeHealthy(t *testing.T, conn *pgx.Conn) {
 	for _, statement := range []string{
 		"ALTER SYSTEM RESET ALL", "SELECT pg_reload_conf()",
 		here("ALTER DATABASE %I RESET ALL"), here("ALTER ROLE payonce_app IN DATABASE %I RESET ALL"), "ALTER ROLE payonce_app RESET ALL",
+		here("REVOKE CONNECT ON DATABASE %I FROM PUBLIC"), here("GRANT CONNECT ON DATABASE %I TO payonce_app"),
 		"DROP DATABASE IF EXISTS elsewhere WITH (FORCE)",
 		"CREATE EXTENSION IF NOT EXISTS pg_cron", "SELECT guard.unschedule_purge()", "SELECT guard.schedule_purge()",
 	} {
@@ -316,6 +318,9 @@ var provenElsewhere = map[Code]string{
 	ProviderAnswer:       "TestEachTroubleIsAFinding",
 
 	SnapshotOld: "TestOldSnapshots",
+
+	ConnectOpen: "TestNotesOnAWorkingDatabase", PurgeJobStalled: "TestNotesOnAWorkingDatabase",
+	MerchantUnlisted: "TestUnlistedMerchantsAreReported",
 
 	ProviderCertificateExpiring: "TestExpiringCertificateIsReported",
 }

@@ -3,6 +3,7 @@ package doctor
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -71,7 +72,30 @@ func checkPurgeJob(ctx context.Context, p *target) ([]Finding, error) {
 	if status != nil && *status == "failed" {
 		found = append(found, PurgeJobFailing.newFinding("job payonce-purge failed at %s: %s", formatTime(at), orUnknown(message)))
 	}
-	return found, nil
+	if len(found) > 0 {
+		return found, nil
+	}
+	return checkPurgeRuns(ctx, p, *schedule, at)
+}
+
+// checkPurgeRuns explains why an active job does not run. Every role may see a process's application name. A standby
+// has no scheduler, and a job may be meant to run rarely.
+func checkPurgeRuns(ctx context.Context, p *target, schedule string, lastRun *time.Time) ([]Finding, error) {
+	var hasScheduler, hasRun bool
+	err := p.conn.QueryRow(ctx, `
+		SELECT pg_catalog.pg_is_in_recovery() OR EXISTS (
+		           SELECT FROM pg_catalog.pg_stat_activity AS a WHERE a.application_name = 'pg_cron scheduler'),
+		       coalesce($1::pg_catalog.timestamptz > pg_catalog.now() - interval '25 hours', false)`, lastRun).
+		Scan(&hasScheduler, &hasRun)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("look for pg_cron's scheduler: %w", err)
+	case !hasScheduler:
+		return []Finding{PurgeJobStalled.newFinding("pg_cron's scheduler is not running")}, nil
+	case !hasRun && slices.ContainsFunc(p.found, func(f Finding) bool { return f.Code == PurgeLate }):
+		return []Finding{PurgeJobStalled.newFinding("job payonce-purge (%s) has not run for 25 hours", schedule)}, nil
+	}
+	return nil, nil
 }
 
 // backlogSQL returns one row for each kind of waiting work. A row has the number of items, the time since which the
