@@ -3,12 +3,16 @@ package chaos
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"os"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/rig/ledger"
 )
 
@@ -42,6 +46,12 @@ func (w *world) check(ctx context.Context) (Report, error) {
 		Statuses: map[string]int{}, Faults: w.Faults(),
 		Cases: map[string]int{}, Exposed: len(e.Exposed),
 	}
+	for _, promoted := range w.database.promotions {
+		r.Resumptions = append(r.Resumptions, Resumption{
+			Orders:  measureResumption(e.Calls, "/v1/orders", promoted),
+			Charges: measureResumption(e.Calls, "/v1/charges", promoted),
+		})
+	}
 	r.Verdicts = e.Check()
 	r.Exemptions = e.ListExemptions()
 	for _, c := range e.Cases {
@@ -61,6 +71,24 @@ func (w *world) check(ctx context.Context) (Report, error) {
 		r.Refunds += account.Refunds
 	}
 	return r, nil
+}
+
+// measureResumption returns the seconds from a promotion until a later request to the path first got a 201 that was no
+// replay, or -1 if none did.
+func measureResumption(calls []*apiclient.Call, path string, promoted time.Time) float64 {
+	var waits []float64
+	for _, call := range calls {
+		for _, got := range call.Responses() {
+			isNew := got.Status == http.StatusCreated && got.Header.Get("Idempotency-Replayed") != "true"
+			if call.Path == path && isNew && got.Sent.After(promoted) {
+				waits = append(waits, got.Ended.Sub(promoted).Round(100*time.Millisecond).Seconds())
+			}
+		}
+	}
+	if len(waits) == 0 {
+		return -1
+	}
+	return slices.Min(waits)
 }
 
 func statusName(status int) string {

@@ -60,6 +60,7 @@ type database struct {
 	// outages are the periods of the crashes and failovers so far. losses are the periods whose commits may have been
 	// lost.
 	outages, losses []ledger.Period
+	promotions      []time.Time
 }
 
 // newDatabase starts a primary, a standby if the run has failover, and proxies for the given number of payonce servers.
@@ -190,6 +191,7 @@ func (d *database) ownerURL() string { return d.places[d.primary].URL() }
 
 // serverURL returns a payonce server's database URL. It has one host for the primary, and one for the standby, if any.
 // Each host is a relay that only this payonce server uses, and that forwards to PostgreSQL through a proxy.
+// It has only the parameter that docs/failover.md prints.
 func (d *database) serverURL(server int) string {
 	hosts := make([]string, 0, len(d.links[server]))
 	for _, front := range d.relays[server] {
@@ -197,9 +199,7 @@ func (d *database) serverURL(server int) string {
 	}
 	u := url.URL{
 		Scheme: "postgres", User: url.UserPassword(appRole, appPassword), Host: strings.Join(hosts, ","), Path: "/" + databaseName,
-		RawQuery: url.Values{
-			"sslmode": {"disable"}, "connect_timeout": {"2"}, "pool_max_conns": {"12"}, "target_session_attrs": {"read-write"},
-		}.Encode(),
+		RawQuery: "target_session_attrs=read-write",
 	}
 	return u.String()
 }
@@ -251,7 +251,10 @@ func (d *database) loseStandby(ctx context.Context, after time.Duration) error {
 // failOver kills the primary permanently, promotes the standby, and creates a new standby. If the standby is
 // synchronous, it is stopped shortly before the primary is killed. The commits that were still waiting for the standby
 // are then lost with the primary.
-func (d *database) failOver(ctx context.Context) error {
+//
+// With powerOff, the old primary's address responds to nothing until the next failover, like a stopped machine.
+// Otherwise it closes all connections.
+func (d *database) failOver(ctx context.Context, powerOff bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	ctx = context.WithoutCancel(ctx)
@@ -260,13 +263,19 @@ func (d *database) failOver(ctx context.Context) error {
 	if d.failover == Synchronous {
 		d.places[1-old].Kill()
 		time.Sleep(givenUp)
-		d.places[old].Kill()
-		if err := d.places[1-old].Restart(ctx); err != nil {
-			return err
+	}
+	for _, fronts := range d.relays {
+		if fronts[1-old].SwitchOn(); powerOff {
+			fronts[old].SwitchOff()
 		}
 	}
 	d.places[old].Kill()
 	killedAt := time.Now()
+	if d.failover == Synchronous {
+		if err := d.places[1-old].Restart(ctx); err != nil {
+			return err
+		}
+	}
 	if d.replication != nil {
 		// Stop replication, so that WAL that is still in transit is lost with the primary.
 		d.replication.Stop()
@@ -275,7 +284,7 @@ func (d *database) failOver(ctx context.Context) error {
 	if err := d.places[1-old].Promote(ctx); err != nil {
 		return err
 	}
-	d.primary = 1 - old
+	d.primary, d.promotions = 1-old, append(d.promotions, time.Now())
 	if d.failover == Asynchronous {
 		if err := d.recordLoss(ctx, killedAt); err != nil {
 			return err

@@ -221,7 +221,8 @@ func (m *monkey) failOver(ctx context.Context) {
 	m.CountFault("database: failover")
 	m.running.Go(func() {
 		began := time.Now()
-		m.fail(m.database.failOver(ctx))
+		// A short run would end before the servers' calls to a silent host have timed out.
+		m.fail(m.database.failOver(ctx, m.options.Duration >= time.Minute))
 		m.say("failover: done, with a new standby, after %.1f s", time.Since(began).Seconds())
 	})
 }

@@ -37,6 +37,14 @@ type Report struct {
 	Exposed int `json:"exposed,omitempty"`
 	// Exemptions lists the violations that the checker excused. Nil means that the run did not record them.
 	Exemptions []ledger.Exemption `json:"exemptions"`
+	// Resumptions has one entry for each failover.
+	Resumptions []Resumption `json:"resumptions,omitempty"`
+}
+
+// Resumption has the seconds from a standby's promotion to the first new order and charge, or -1 if none followed.
+type Resumption struct {
+	Orders  float64 `json:"orders"`
+	Charges float64 `json:"charges"`
 }
 
 // Broken lists the invariants that were violated, and where.
@@ -83,6 +91,10 @@ func (r Report) Print(out io.Writer) error {
 	line("%-60s %8d", "charges in the ledger", r.Charges)
 	line("%-60s %8d", "refunds in the ledger", r.Refunds)
 	line("%-60s %8d", "merchant webhooks", r.Mails)
+	for i, after := range r.Resumptions {
+		line("failover %d: orders resumed %.1f s after the promotion, and charges after %.1f s",
+			i+1, after.Orders, after.Charges)
+	}
 	line("\n%-60s %8d", "faults", r.FaultCount())
 	for _, kind := range slices.Sorted(maps.Keys(r.Faults)) {
 		line("  %-58s %8d", kind, r.Faults[kind])
