@@ -22,6 +22,8 @@ func TestStandbys(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable(), pgtest.WithSetting("shared_preload_libraries", ""))
 	primary := server.New(t).Conn(t)
+	run(t, primary, here("REVOKE CONNECT ON DATABASE %I FROM PUBLIC"))
+	run(t, primary, here("GRANT CONNECT ON DATABASE %I TO payonce_app"))
 	unattached := codes(t, primary)
 	require.Equal(t, []Code{PgCronAbsent}, unattached)
 
