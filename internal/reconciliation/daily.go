@@ -111,7 +111,7 @@ func (b *Books) findDueDays(ctx context.Context, sources []source) error {
 
 func (s source) fetch(ctx context.Context, day time.Time) (entries int, err error) {
 	file := File{Name: s.report + " " + day.Format(time.DateOnly), Period: statements.OneDay(day), downloaded: true}
-	var download held
+	var download statements.Download
 	err = s.adapter.Statement(ctx, s.report, day, &download)
 	empty := errors.Is(err, psp.ErrStatementEmpty)
 	if errors.Is(err, psp.ErrStatementAbsent) && day.AddDate(0, 0, quietAfterDays).Before(today(s.provider)) {
@@ -127,7 +127,7 @@ func (s source) fetch(ctx context.Context, day time.Time) (entries int, err erro
 	if err != nil {
 		return 0, err
 	}
-	content, err := download.content()
+	content, err := download.Content()
 	if err != nil {
 		return 0, err
 	}

@@ -118,13 +118,13 @@ func appendNeighbors(days map[time.Time]bool) []time.Time {
 
 // readDownload downloads the provider's payments report for one day, and calls the given function for every entry.
 func readDownload(ctx context.Context, adapter psp.Statements, day time.Time, each func(statements.Entry) error) error {
-	var download held
+	var download statements.Download
 	if err := adapter.Statement(ctx, adapter.StatementReports()[0], day, &download); errors.Is(err, psp.ErrStatementEmpty) {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	content, err := download.content()
+	content, err := download.Content()
 	if err == nil {
 		_, err = providers.StatementReader().Read(content, content.Size(), each)
 	}

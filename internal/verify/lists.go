@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
@@ -129,20 +128,14 @@ func isMissing(err error) bool {
 	return errors.Is(err, psp.ErrStatementLater) && !errors.Is(err, psp.ErrStatementBusy) || errors.Is(err, psp.ErrStatementEmpty)
 }
 
-// readStatement downloads a statement into an unlinked temporary file, so that buyers' data does not outlive the
-// process.
 func readStatement(ctx context.Context, source psp.Statements, reader statements.Reader, report string, day time.Time) error {
-	file, err := os.CreateTemp("", "payonce-verify-")
-	if err != nil {
-		return fmt.Errorf("create a temporary file: %w", err)
-	}
-	defer func() { _ = file.Close() }()
-	if err := errors.Join(os.Remove(file.Name()), source.Statement(ctx, report, day, file)); err != nil {
+	var download statements.Download
+	if err := source.Statement(ctx, report, day, &download); err != nil {
 		return err
 	}
-	info, err := file.Stat()
+	content, err := download.Content()
 	if err == nil {
-		_, err = reader.Read(file, info.Size(), func(statements.Entry) error { return nil })
+		_, err = reader.Read(content, content.Size(), func(statements.Entry) error { return nil })
 	}
 	return err
 }
