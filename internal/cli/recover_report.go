@@ -50,6 +50,11 @@ var verdictTexts = map[operator.LossVerdict]string{
 const endedTooEarly = "Warning: the window was ended early, so a retry of a lost charge can now debit the buyer twice.\n" +
 	"To open it again, run: payonce recover --since "
 
+const endIfPlanned = `
+If this was a planned switch that lost nothing, such as an upgrade of PostgreSQL or a failover to a synchronous
+standby, run payonce recover --end now, and repeat nothing.
+`
+
 const manualSteps = `
 Open cases: %d (payonce cases list).
 
@@ -126,6 +131,9 @@ func printRecovery(out io.Writer, report operator.RecoveryReport) error {
 	steps := fmt.Sprintf(manualSteps, report.OpenCases, at(window.Since), at(window.DetectedAt))
 	for _, change := range casetext.UnreportedChanges {
 		steps += "  - " + change.What + "\n"
+	}
+	if window.IsOpen() && window.Verdict == "" && len(report.Recovered) == 0 {
+		steps += endIfPlanned
 	}
 	_, err := io.WriteString(out, steps)
 	return cmp.Or(errTable, err)

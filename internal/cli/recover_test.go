@@ -47,6 +47,7 @@ func TestRecoverOpensAndEndsAWindow(t *testing.T) {
 		{"", 0, "API key revocations"},
 		{"", 0, "record repayments"},
 		{"", 0, "erasures"},
+		{"", 0, "run payonce recover --end now"},
 		{"--force", exitFailed, "needs --end"},
 		{"--end --yes", 0, "declared harmless"},
 		{"--since 1h", 0, "has been open"},
@@ -95,6 +96,8 @@ func TestRecoverEndNeedsForceAgainstProofOfALoss(t *testing.T) {
 
 	_, err = db.Conn(t).Exec(t.Context(), `UPDATE payments.recoveries SET verdict = 'missed_commit' WHERE ended_at IS NULL`)
 	require.NoError(t, err)
+	text, _ = command(t, "", "recover", "--database-url", db.URL)
+	require.NotContains(t, text, "recover --end")
 	for _, flag := range []string{"--yes", "--force"} {
 		text, code = command(t, "no\n", "recover", "--database-url", db.URL, "--end", flag)
 		require.Equal(t, exitRefused, code, text)
