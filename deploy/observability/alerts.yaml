@@ -13,6 +13,38 @@ groups:
           summary: "{{ $labels.instance }} cannot be scraped."
           runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncedown
 
+      - alert: PayonceAbsent
+        # Service discovery drops a server that is gone, and PayonceDown then has nothing to match.
+        expr: |
+          (group by (job) (max_over_time(up{job=~"payonce.*"}[1h])) unless group by (job) (up{job=~"payonce.*"}))
+          or absent(max_over_time(up{job=~"payonce.*"}[1h]))
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: 'Prometheus finds no server of {{ or $labels.job "payonce" }}.'
+          runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceabsent
+
+      - alert: PayonceNotReady
+        expr: |
+          sum by (job) (rate(payonce_http_requests_total{route="/readyz",status!="200"}[3m]))
+            / sum by (job) (rate(payonce_http_requests_total{route="/readyz"}[3m])) > 0.5
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: "Most readiness probes of {{ $labels.job }} fail, so it may get no traffic: `payonce doctor`."
+          runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncenotready
+
+      - alert: PayonceUnauthorized
+        expr: |
+          sum by (job) (rate(payonce_http_requests_total{route=~"/v1/.+",method="POST",status="401"}[5m])) > 0.02
+          and sum by (job) (rate(payonce_http_requests_total{route=~"/v1/.+",method="POST",status="401"}[5m]))
+            / sum by (job) (rate(payonce_http_requests_total{route=~"/v1/.+",method="POST"}[5m])) > 0.9
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Nearly all orders and charges at {{ $labels.job }} have no valid API key."
+          runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceunauthorized
+
       - alert: PayonceErrors
         expr: |
           sum by (job) (rate(payonce_http_requests_total{status=~"5..|none",route!="/readyz"}[5m]))
@@ -93,6 +125,14 @@ groups:
         annotations:
           summary: "{{ $value }} refused orders have no refund after an hour: `payonce orders list --state owed`."
           runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncerefusalunrefunded
+
+      - alert: PayonceExtraPaymentUnrefunded
+        expr: max by (job) (payonce_extra_payments_unrefunded) > 0
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} extra payments await their refund. Do not repay the buyers: payonce keeps sending it."
+          runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceextrapaymentunrefunded
 
       - alert: PayonceCasesOpen
         expr: max by (job) (payonce_cases_open) > 0
@@ -212,7 +252,8 @@ groups:
           runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceoutboxbehind
 
       - alert: PayoncePurgeBehind
-        expr: max by (job) (payonce_purge_lag_seconds) > 21600
+        # pg_cron purges once a night, so up to a day is normal.
+        expr: max by (job) (payonce_purge_lag_seconds) > 48 * 3600
         for: 30m
         labels: {severity: ticket}
         annotations:

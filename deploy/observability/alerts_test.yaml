@@ -31,6 +31,77 @@ tests:
         alertname: PayonceDown
         exp_alerts: []
 
+  - name: "PayonceAbsent: The servers are gone, and the console stays."
+    interval: 1m
+    input_series:
+      - series: 'up{job="payonce",instance="a"}'
+        values: '1x10 stale'
+      - series: 'up{job="payonce-console",instance="b"}'
+        values: '1x30'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PayonceAbsent
+        exp_alerts: []
+      - eval_time: 17m
+        alertname: PayonceAbsent
+        exp_alerts:
+          - exp_labels: {severity: page, job: payonce}
+            exp_annotations:
+              summary: "Prometheus finds no server of payonce."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceabsent
+
+  - name: "PayonceAbsent: No job has a name that the rules select."
+    interval: 1m
+    input_series:
+      - series: 'up{job="payments",instance="a"}'
+        values: '1x30'
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: PayonceAbsent
+        exp_alerts:
+          - exp_labels: {severity: page}
+            exp_annotations:
+              summary: "Prometheus finds no server of payonce."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceabsent
+
+  - name: "PayonceNotReady: Only probes arrive, and they begin to fail."
+    interval: 1m
+    input_series:
+      - series: 'payonce_http_requests_total{job="payonce",instance="a",route="/readyz",method="GET",status="200"}'
+        values: '0+12x10 120x20'
+      - series: 'payonce_http_requests_total{job="payonce",instance="a",route="/readyz",method="GET",status="503"}'
+        values: '0x10 12+12x20'
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: PayonceNotReady
+        exp_alerts: []
+      - eval_time: 16m
+        alertname: PayonceNotReady
+        exp_alerts:
+          - exp_labels: {severity: page, job: payonce}
+            exp_annotations:
+              summary: "Most readiness probes of payonce fail, so it may get no traffic: `payonce doctor`."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncenotready
+
+  - name: "PayonceUnauthorized: A stranger beside a working shop, and then the shop's key is revoked."
+    interval: 1m
+    input_series:
+      - series: 'payonce_http_requests_total{job="payonce",instance="a",route="/v1/charges",method="POST",status="201"}'
+        values: '0+5x20 100x30'
+      - series: 'payonce_http_requests_total{job="payonce",instance="a",route="/v1/charges",method="POST",status="401"}'
+        values: '0+10x50'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: PayonceUnauthorized
+        exp_alerts: []
+      - eval_time: 36m
+        alertname: PayonceUnauthorized
+        exp_alerts:
+          - exp_labels: {severity: page, job: payonce}
+            exp_annotations:
+              summary: "Nearly all orders and charges at payonce have no valid API key."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceunauthorized
+
   - name: "PayonceErrors: One request in ten fails."
     interval: 1m
     input_series:
@@ -497,6 +568,23 @@ tests:
               summary: "5% of the charge requests reuse a key for another request."
               runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncekeysreused
 
+  - name: "PayonceExtraPaymentUnrefunded"
+    interval: 1m
+    input_series:
+      - series: 'payonce_extra_payments_unrefunded{job="payonce",instance="a"}'
+        values: '0x5 2x10'
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: PayonceExtraPaymentUnrefunded
+        exp_alerts: []
+      - eval_time: 10m
+        alertname: PayonceExtraPaymentUnrefunded
+        exp_alerts:
+          - exp_labels: {severity: ticket, job: payonce}
+            exp_annotations:
+              summary: "2 extra payments await their refund. Do not repay the buyers: payonce keeps sending it."
+              runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payonceextrapaymentunrefunded
+
   - name: "PayonceOutboxBehind"
     interval: 1m
     input_series:
@@ -515,14 +603,14 @@ tests:
     interval: 1m
     input_series:
       - series: 'payonce_purge_lag_seconds{job="payonce",instance="a"}'
-        values: '0+600x90'
+        values: '0+3600x90'
     alert_rule_test:
       - eval_time: 80m
         alertname: PayoncePurgeBehind
         exp_alerts:
           - exp_labels: {severity: ticket, job: payonce}
             exp_annotations:
-              summary: "Keys that expired 13h 20m 0s ago are not deleted."
+              summary: "Keys that expired 3d 8h 0m 0s ago are not deleted."
               runbook_url: https://github.com/payonce/payonce/blob/main/docs/observability.md#payoncepurgebehind
 
   - name: "PayoncePurgeBehind: The hourly purge removes them in time."
