@@ -41,16 +41,19 @@ services:
     environment:
       PAYONCE_DATABASE_URL: postgres://payonce_server@database:5432/payonce
       PGPASSWORD: ${SERVER_PASSWORD:-server}
-      PAYONCE_ALIPAY_APP_ID: "2021000000000001"
+      PAYONCE_OUTBOX_URL: ${OUTBOX_URL:-http://simulator:9090/messages}
+      PAYONCE_OUTBOX_SECRET: ${OUTBOX_SECRET:-}
+      PAYONCE_NUMBER_PREFIX: ${NUMBER_PREFIX:-}
       PAYONCE_SECOND_PAYMENT: refund
+      PAYONCE_ALIPAY_APP_ID: "2021000000000001"
       PAYONCE_ALIPAY_PRIVATE_KEY_FILE: /data/keys/alipay-merchant.pem
       PAYONCE_ALIPAY_PUBLIC_KEY_FILE: /data/keys/alipay-public.pem
+      PAYONCE_ALIPAY_NOTIFY_URL: http://server:8080/webhooks/alipay
       PAYONCE_ALIPAY_LINK_LIFETIME: 30m
       PAYONCE_ALIPAY_GATEWAY_URL: http://simulator:9090/alipay/gateway.do
       PAYONCE_STRIPE_SECRET_KEY_FILE: /data/keys/stripe-secret-key.txt
       PAYONCE_STRIPE_WEBHOOK_SECRET_FILE: /data/keys/stripe-webhook-secret.txt
       PAYONCE_STRIPE_BASE_URL: http://simulator:9090/stripe
-      PAYONCE_OUTBOX_URL: http://simulator:9090/messages
     volumes: ["simulator:/data:ro"]
     ports: ["127.0.0.1:${PAYONCE_PORT:-8080}:8080"]
     depends_on:

@@ -8,7 +8,11 @@
 SELECT 'CREATE ROLE payonce_app NOLOGIN' WHERE to_regrole('payonce_app') IS NULL \gexec
 SELECT format('CREATE ROLE payonce_owner LOGIN PASSWORD %L', :'owner_password') WHERE to_regrole('payonce_owner') IS NULL \gexec
 SELECT format('CREATE ROLE payonce_server LOGIN PASSWORD %L IN ROLE payonce_app', :'server_password') WHERE to_regrole('payonce_server') IS NULL \gexec
-SELECT 'CREATE DATABASE payonce OWNER payonce_owner' WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = 'payonce') \gexec
+-- payonce_app spans the cluster, so a new database is closed to its other members.
+SELECT 'CREATE DATABASE payonce OWNER payonce_owner ENCODING ''UTF8'' TEMPLATE template0',
+       'REVOKE CONNECT ON DATABASE payonce FROM PUBLIC',
+       'GRANT CONNECT ON DATABASE payonce TO payonce_server'
+ WHERE NOT EXISTS (SELECT FROM pg_database WHERE datname = 'payonce') \gexec
 
 \connect payonce
 CREATE EXTENSION IF NOT EXISTS citus;

@@ -1,4 +1,5 @@
-# Runs the server with Alipay as its provider. docs/psp lists the settings for other providers.
+# Runs the server with the settings of docs/going-live.md, and Alipay as its provider.
+# docs/deploy.md creates the secrets.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -39,14 +40,24 @@ spec:
             - --stop-within=45s
           env:
             - {name: PAYONCE_DATABASE_URL_FILE, value: /etc/payonce/database/url}
-            - {name: PAYONCE_ALIPAY_APP_ID, value: "2021000000000001"}
+            - {name: PAYONCE_OUTBOX_URL, value: "https://shop.example/webhook"}
+            - {name: PAYONCE_OUTBOX_SECRET_FILE, value: /etc/payonce/webhook/secret}
+            # Never change the prefix of an installation that has orders. If yours has none, remove this line.
+            - {name: PAYONCE_NUMBER_PREFIX, value: live}
             - {name: PAYONCE_SECOND_PAYMENT, value: refund}
+            - {name: PAYONCE_ALIPAY_APP_ID, value: "2021000000000001"}
             - {name: PAYONCE_ALIPAY_PRIVATE_KEY_FILE, value: /etc/payonce/alipay/private-key.pem}
             - {name: PAYONCE_ALIPAY_PUBLIC_KEY_FILE, value: /etc/payonce/alipay/alipay-public-key.pem}
             - {name: PAYONCE_ALIPAY_LINK_LIFETIME, value: 30m}
-            - {name: PAYONCE_ALIPAY_NOTIFY_URL, value: "https://pay.example.com/webhooks/alipay"}
+            - {name: PAYONCE_ALIPAY_NOTIFY_URL, value: "https://pay.example/webhooks/alipay"}
           ports:
             - {name: http, containerPort: 8080}
+          # A server listens only once it has reached the database, which may be failing over or waking up.
+          startupProbe:
+            httpGet: {path: /healthz, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 150
           # While the database is unavailable, the servers are not ready, but they are not restarted.
           readinessProbe:
             httpGet: {path: /readyz, port: http}
@@ -65,10 +76,13 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: database, mountPath: /etc/payonce/database, readOnly: true}
+            - {name: webhook, mountPath: /etc/payonce/webhook, readOnly: true}
             - {name: alipay, mountPath: /etc/payonce/alipay, readOnly: true}
       volumes:
         - name: database
           secret: {secretName: payonce-server, defaultMode: 0440}
+        - name: webhook
+          secret: {secretName: payonce-webhook, defaultMode: 0440}
         - name: alipay
           secret: {secretName: payonce-alipay, defaultMode: 0440}
 ---

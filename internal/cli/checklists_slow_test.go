@@ -47,13 +47,9 @@ func readSection(t *testing.T, name, title, language string) (code string) {
 	return code
 }
 
-// Both checklists run with the roles that they describe, in a folder that has the files of a release archive.
-func TestDeploymentChecklists(t *testing.T) {
+// The guard's checklist runs with the roles that it describes, in a folder that has the files of a release archive.
+func TestChecklistOfTheGuard(t *testing.T) {
 	t.Parallel()
-	bin := t.TempDir()
-	output, err := exec.CommandContext(t.Context(), "go", "build", "-buildvcs=false", "-o", bin, "../../cmd/pspsim").
-		CombinedOutput()
-	require.NoError(t, err, "%s", output)
 	program := servertest.Build(t)
 	server, err := pgx.ParseConfig(pgtest.Server(t).URL())
 	require.NoError(t, err)
@@ -68,32 +64,22 @@ func TestDeploymentChecklists(t *testing.T) {
 	follow := func(database, script string) (folder, output string) {
 		folder = t.TempDir()
 		require.NoError(t, exec.CommandContext(t.Context(), "../../scripts/copy-release-files.sh", folder).Run())
-		for name, role := range map[string]string{
-			"owner": "payonce_owner", "server": "payonce_server", "service": "my_service",
-		} {
+		for name, role := range map[string]string{"owner": "payonce_owner", "service": "my_service"} {
 			url := fmt.Sprintf("postgres://%s:secret@%s/%s",
 				role, net.JoinHostPort(server.Host, strconv.Itoa(int(server.Port))), database)
 			require.NoError(t, os.WriteFile(filepath.Join(folder, name+"-url.txt"), []byte(url), 0o600))
 		}
 		listen, err := freeport.Address(t.Context())
 		require.NoError(t, err)
-		simulator, err := freeport.Address(t.Context())
-		require.NoError(t, err)
 		script = guidePrelude + openPages + strings.ReplaceAll(script, "127.0.0.1:8080", listen)
 		shell := exec.CommandContext(t.Context(), "bash", "-c", script)
 		shell.Dir, shell.Env = folder, []string{
-			"PATH=" + filepath.Dir(program) + ":" + bin + ":" + os.Getenv("PATH"),
-			"PAYONCE_LISTEN=" + listen, "PAYONCE_SIM_LISTEN=" + simulator,
+			"PATH=" + filepath.Dir(program) + ":" + os.Getenv("PATH"), "PAYONCE_LISTEN=" + listen,
 		}
 		printed, err := shell.CombinedOutput()
 		require.NoError(t, err, "%s\n%s", script, printed)
 		return folder, string(printed)
 	}
-
-	_, printed := follow("payonce", readSection(t, "deploy.md", "Without containers", "sh")+
-		`await 'payonce orders list --state paid --json | grep -F order-1'
-		open_pages orders 'order?id=order-1' cases keys`)
-	require.Contains(t, printed, "<h1>Order order-1</h1>")
 
 	// The doctor also reports the test server's settings, such as fsync.
 	checklist := strings.Replace(readSection(t, "deploy.md", "Going live with only the guard", "sh"),

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -66,6 +67,60 @@ func TestDeployedCommandLines(t *testing.T) {
 			require.True(t, known[name], "%s: payonce %s does not read %s", what, c.line[0], name)
 		}
 	}
+}
+
+// A server in a container has each setting of the checklist's payonce.env for Alipay. On Kubernetes, a setting's file
+// is the one that the checklist names, by way of the secrets that docs/deploy.md creates.
+func TestDeployedServersFitTheChecklist(t *testing.T) {
+	t.Parallel()
+	checklist := readBlock(t, "going-live.md", "PAYONCE_OUTBOX_URL") + readBlock(t, "going-live.md", "ALIPAY_APP_ID") +
+		"PAYONCE_DATABASE_URL_FILE=server-url.txt"
+	settings := regexp.MustCompile(`(?m)^(PAYONCE_\w+)=(.*)$`).FindAllStringSubmatch(checklist, -1)
+	require.Greater(t, len(settings), 8)
+	const manifest = "../../deploy/kubernetes/server.yaml"
+	mounted, servers := listMountedFiles(t, manifest), 0
+	for _, c := range deployed(t) {
+		if c.line[0] != "serve" {
+			continue
+		}
+		servers++
+		for _, setting := range settings {
+			name, isFile := strings.CutSuffix(setting[1], secret.FileSuffix)
+			value, found := c.environment[setting[1]]
+			_, foundWithoutFile := c.environment[name]
+			require.True(t, found || foundWithoutFile, "%s lacks %s", c.file, name)
+			if c.file != manifest {
+				continue
+			}
+			if isFile {
+				value = mounted[value]
+			}
+			require.Equal(t, setting[2], value, name)
+		}
+	}
+	require.Equal(t, 2, servers)
+}
+
+// listMountedFiles maps each path of a secret in the manifest's first container to the file that kubectl read it from.
+func listMountedFiles(t *testing.T, manifest string) map[string]string {
+	var deployment appsv1.Deployment
+	require.NoError(t, strictyaml.Unmarshal(documents(t, manifest)[0], &deployment))
+	pod := deployment.Spec.Template.Spec
+	folders := map[string]string{}
+	for _, mount := range pod.Containers[0].VolumeMounts {
+		for _, volume := range pod.Volumes {
+			if volume.Name == mount.Name {
+				folders[volume.Secret.SecretName] = mount.MountPath
+			}
+		}
+	}
+	files := map[string]string{}
+	for line := range strings.Lines(readBlock(t, "deploy.md", "kubectl create secret")) {
+		for _, file := range regexp.MustCompile(`--from-file=(\S+)=(\S+)`).FindAllStringSubmatch(line, -1) {
+			files[folders[strings.Fields(line)[4]]+"/"+file[1]] = file[2]
+		}
+	}
+	return files
 }
 
 // variablesOf returns the environment variables that can set a command's flags.

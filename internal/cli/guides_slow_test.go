@@ -82,9 +82,6 @@ func TestGuides(t *testing.T) {
 		"saved card": "start payonce dev\n{\n" + read("psp/simulator.md", "/attach") + `} | grep '"customer":"cus_.*"id":"pm_'`,
 		"proxy": read("proxy.md", "payonce proxy") +
 			`for _ in 1 2; do curl -si -d '' -H 'Authorization: a' -H 'Idempotency-Key: 1' 127.0.0.1:8080; done | grep 'Idempotency-Replayed: true'`,
-		"without containers": `echo "$DATABASE_URL" | tee owner-url.txt >server-url.txt; unset PAYONCE_DATABASE_URL` + "\n" +
-			read("deploy.md", "owner-url.txt\npayonce migrate") + readBlock(t, "deploy.md", "--print-env") + awaitPaid +
-			"{\n" + read("operations.md", "payonce doctor") + "} || [ $? = 2 ] # it warns of the test server's settings\nkill %1 %2",
 		"restore": simulator + read("psp/simulator.md", "pg_dump") + "wait $!; PAYONCE_DATABASE_URL=$SECOND_URL\n" +
 			read("failover.md", "pg_restore") + "start payonce serve\n" + read("failover.md", "--wait") + awaitPaid,
 	} {

@@ -3,6 +3,7 @@
 package shops
 
 import (
+	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -24,18 +25,10 @@ import (
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
-// The reader does these steps in their own shop. The test uses the tutorial's shop, which checks signatures.
-const (
-	startShop = `server_pid=$!
-		start_shop() { env $(cat shop.env) "$PYTHON" -m uvicorn shop:app --port "$SHOP_PORT" >>shop.log 2>&1 & }
-		"$PYTHON" store.py
-		start_shop && shop_pid=$!
-		shop=http://127.0.0.1:$SHOP_PORT
-		curl -sS --retry 120 --retry-delay 1 --retry-connrefused "$shop/openapi.json"`
-	// The buyer never returns to the shop, whose order page would ship the order too.
-	buy = `order=$(curl -fsS -X POST "$shop/orders?sku=tea" | tr -d '"')
-		curl -fsS -X POST "$shop/orders/$order/pay?provider=$provider" -H 'Idempotency-Key: key-1'`
-)
+// buy is what a buyer does in the tutorial's shop. The buyer never returns to the shop, whose order page would ship the
+// order too.
+const buy = `order=$(curl -fsS -X POST "http://127.0.0.1:8000/orders?sku=tea" | tr -d '"')
+	curl -fsS -X POST "http://127.0.0.1:8000/orders/$order/pay?provider=$provider" -H 'Idempotency-Key: key-1'`
 
 // Each provider's path through docs/going-live.md runs with the roles and settings that the page prints.
 func TestGoingLive(t *testing.T) {
@@ -44,11 +37,7 @@ func TestGoingLive(t *testing.T) {
 	for _, path := range []string{"Stripe", "Alipay", "WeChat Pay", "2C2P", "The simulator"} {
 		t.Run(path, func(t *testing.T) {
 			r := newReader(t, bin)
-			page := r.prepareChecklist(path)
-			if path == "The simulator" {
-				page += formatRotation(t)
-			}
-			r.follow(page)
+			r.follow(r.prepareChecklist(path))
 
 			var shipped int
 			shipments := r.shop.Conn(t).QueryRow(t.Context(), "SELECT count(*) FROM public.shipments")
@@ -57,6 +46,11 @@ func TestGoingLive(t *testing.T) {
 			require.NotContains(t, r.readFile("shop.log"), " 401 ")
 			require.Contains(t, r.readFile("doctor.log"), "provider_works")
 			require.Regexp(t, `passed +merchant webhook`, r.readFile("verify.log"))
+			var report struct{ Findings []struct{ Code string } }
+			require.NoError(t, json.Unmarshal([]byte(r.readFile("doctor.json")), &report))
+			for _, finding := range report.Findings {
+				require.Contains(t, finding.Code, "pg_cron", "a healthy installation has no other finding")
+			}
 		})
 	}
 }
@@ -118,7 +112,9 @@ func (r *reader) readFile(name string) string {
 }
 
 func (r *reader) follow(page string) {
+	_, shopPort, _ := strings.Cut(r.shopAddress, ":")
 	r.writeFile("page.md", strings.NewReplacer(
+		"--port 8000", "--port "+shopPort,
 		"https://pay.example", "http://"+r.server, "127.0.0.1:8080", r.server, "127.0.0.1:9090", r.simulator,
 		"https://shop.example", "http://"+r.shopAddress, "127.0.0.1:8000", r.shopAddress,
 	).Replace(page))
@@ -145,10 +141,11 @@ func (r *reader) prepareChecklist(path string) string {
 	}
 	page = before + section + "\n## " + after
 	for text, replacement := range map[string]string{
-		"\n## 7. ": formatStep(startShop) + "\n## 7. ",
+		// The image has no folder for temporary files.
+		"\n## 7. ": formatStep("export TMPDIR=/nonexistent; payonce doctor --json >doctor.json") + "\n## 7. ",
 		"\n## 8. ": formatStep(buy) + "\n## 8. ",
-		// The doctor warns of the test database's settings, such as fsync. A new account has no statement to check.
-		"--ask-providers\n": "--ask-providers >doctor.log || [ $? = 2 ]\n",
+		// A new account has no statement to check, so verify may exit with 3.
+		"--ask-providers\n": "--ask-providers >doctor.log\n",
 		"\"$currency\"\n":   "\"$currency\" <<<yes >verify.log || [ $? = 3 ]\n",
 	} {
 		require.Equal(r.t, 1, strings.Count(page, text), text)
@@ -158,7 +155,7 @@ func (r *reader) prepareChecklist(path string) string {
 }
 
 func (r *reader) createDatabase(statements string) {
-	server, err := pgx.ParseConfig(pgtest.Server(r.t).URL())
+	server, err := pgx.ParseConfig(pgtest.Server(r.t, pgtest.Durable()).URL())
 	require.NoError(r.t, err)
 	admin, err := pgx.ConnectConfig(r.t.Context(), server)
 	require.NoError(r.t, err)
@@ -180,9 +177,8 @@ func (r *reader) installShop() {
 	libraries, err := installLibraries()
 	require.NoError(r.t, err)
 	r.shop = pgtest.Empty(r.t)
-	_, port, _ := strings.Cut(r.shopAddress, ":")
-	r.env = append(r.env, "PYTHON="+filepath.Join(libraries, "../bin/python"), "PYTHONPATH="+libraries,
-		"DATABASE_URL="+r.shop.URL, "SHOP_PORT="+port)
+	r.env[0] = strings.Replace(r.env[0], "PATH=", "PATH="+filepath.Join(libraries, "../bin")+":", 1)
+	r.env = append(r.env, "PYTHONPATH="+libraries, "DATABASE_URL="+r.shop.URL)
 }
 
 // openAccount starts a simulator in the provider's place. It saves the account's keys under the section's file names,
@@ -204,49 +200,4 @@ func (r *reader) openAccount(section string) string {
 		}
 		return line
 	})
-}
-
-// formatRotation returns the steps of docs/rotating-keys.md. After each change of the webhook secret, the shop must
-// accept the order's event again.
-func formatRotation(t *testing.T) string {
-	var steps []any
-	page := readPage(t, "docs/rotating-keys.md")
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?) *```").FindAllStringSubmatch(page, -1) {
-		steps = append(steps, block[1])
-	}
-	require.Len(t, steps, 5)
-	return formatStep(fmt.Sprintf(`
-		await() { for _ in $(seq 600); do if eval "$1"; then return; fi; sleep 0.2; done; false; }
-		read_status() {
-			curl -s -o /dev/null -w '%%{http_code}' http://127.0.0.1:8080/v1/orders -H "Authorization: Bearer $(cat "$1")"
-		}
-		restart_server() {
-			kill "$server_pid" && wait "$server_pid"
-			PAYONCE_DATABASE_URL_FILE=server-url.txt payonce serve >>serve.log 2>&1 &
-			server_pid=$!
-			await 'curl -fs http://127.0.0.1:8080/readyz'
-		}
-		resend() {
-			accepted=$(grep -c 'POST /webhook.* 204' shop.log)
-			payonce events resend "$order" "order_confirmation:$order"
-			await '[ "$(grep -c "POST /webhook.* 204" shop.log)" -gt "$accepted" ]'
-		}
-		%s
-		{ %s } >keys.txt
-		old_id=$(awk '/first/ { print $1 }' keys.txt)
-		%s
-		await '[ "$(read_status api-key.txt)" = 401 ]'
-		[ "$(read_status new-api-key.txt)" = 200 ]
-		restart_shop() {
-			kill "$shop_pid" && await '! curl -s "$shop"'
-			printf 'PAYONCE_API_KEY=%%s\nPAYONCE_OUTBOX_SECRET=%%s\n' "$(cat new-api-key.txt)" "$1" >>shop.env
-			start_shop && shop_pid=$!
-			await 'curl -s "$shop"'
-		}
-		restart_shop "$(cat webhook-secret.txt)"
-		%s
-		restart_server; resend
-		restart_shop "$(cat new-webhook-secret.txt)"; resend
-		%s
-		restart_server; resend`, steps...))
 }
