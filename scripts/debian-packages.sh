@@ -23,7 +23,9 @@ if [ "$(id -u)" != 0 ]; then as_root=sudo; fi
 $as_root apt-get update -qq
 # shellcheck disable=SC2086 # a list of packages
 $as_root env DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get install -y -qq --no-install-recommends $missing >/dev/null
-# Disable Prometheus's service, which would take the simulator's port, 9090, at the next boot.
-case $missing in
-    *prometheus*) $as_root systemctl disable prometheus >/dev/null 2>&1 || true ;;
-esac
+# Disable services that would take ports at the next boot. Prometheus would take the simulator's, 9090.
+for service in prometheus nginx; do
+    case $missing in
+        *$service*) $as_root systemctl disable $service >/dev/null 2>&1 || true ;;
+    esac
+done
