@@ -52,7 +52,7 @@ const endedTooEarly = "Warning: the window was ended early, so a retry of a lost
 
 const endIfPlanned = `
 If this was a planned switch that lost nothing, such as an upgrade of PostgreSQL or a failover to a synchronous
-standby, run payonce recover --end now, and repeat nothing.
+standby, run payonce recover --end now, and repeat nothing. After any other restore, leave the window open.
 `
 
 const manualSteps = `
