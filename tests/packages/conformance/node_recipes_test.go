@@ -38,6 +38,14 @@ func (p *project) checkMigration(up, upgrade, down string) {
 	require.Empty(p.t, p.run(`psql -XAtc "SELECT to_regnamespace('guard')" "$DATABASE_URL"`))
 }
 
+// nextMigration is a project's ordinary migration. It records the settings that the guard's script changes as it runs.
+const nextMigration = "CREATE TABLE next AS SELECT name, setting = reset_val AS is_restored FROM pg_settings" +
+	" WHERE name IN ('search_path', 'lock_timeout', 'check_function_bodies', 'client_min_messages')"
+
+func (p *project) checkNextMigration() {
+	require.Equal(p.t, "4", p.run(`psql -XAtc 'SELECT count(*) FROM public.next WHERE is_restored' "$DATABASE_URL"`))
+}
+
 func TestNodeKnexRecipe(t *testing.T) {
 	t.Parallel()
 	p := newLinkedProject(t, "tests/packages/conformance")
@@ -50,6 +58,13 @@ func TestNodeKnexRecipe(t *testing.T) {
 	p.run(`node_modules/.bin/knex --env test migrate:latest; node_modules/.bin/knex --env test migrate:rollback`)
 	p.checkMigration(knex+"migrate:latest; "+knex+"migrate:latest",
 		`sed 's/^exports.down.*/exports.down = async () => {}/' migrations/1.js >migrations/2.js; `+knex+"migrate:latest", knex+"migrate:rollback --all")
+
+	// The recipe and the project's next migration share one transaction.
+	p.write("next.js", `exports.up = (knex) => knex.raw("`+nextMigration+`"); exports.down = async () => {}`)
+	p.run(`mv migrations/1.js recipe.js; rm migrations/*
+		` + knex + `migrate:make payonce; cp recipe.js migrations/*_payonce.js; sleep 1
+		` + knex + `migrate:make next; cp next.js migrations/*_next.js; ` + knex + "migrate:latest")
+	p.checkNextMigration()
 }
 
 func TestNodeTypeORMRecipe(t *testing.T) {
@@ -67,6 +82,12 @@ func TestNodeTypeORMRecipe(t *testing.T) {
 			const up, down = typeorm + "run -d postgres.js\n", typeorm + "revert -d postgres.js\n"
 			p.run(typeorm + "run -d sqlite.js; " + typeorm + "revert -d sqlite.js")
 			p.checkMigration(up+up, `sed 's/Payonce17/Payonce18/g; s/runner.query(.DROP.*/null/' migrations/1.js >migrations/2.js; `+up, down+down)
+
+			p.write("migrations/3.js", `exports.Next1900000000000 = class Next1900000000000 {
+				up = (runner) => runner.query("`+nextMigration+`")
+			}`)
+			p.run(up)
+			p.checkNextMigration()
 		})
 	}
 }
@@ -90,8 +111,11 @@ func TestNodePrismaRecipe(t *testing.T) {
 	p.write("prisma/schema.prisma", "datasource db {\n  provider = \"postgresql\"\n  url = env(\"DATABASE_URL\")\n}\n")
 	recipe := p.readBlock(nodeDocs+"migrations.md", "# Prisma")
 	const deploy = "npx --no prisma migrate deploy\n"
-	p.checkMigration(recipe+deploy, "sleep 1\n"+recipe,
+	const next = `sleep 1; folder=prisma/migrations/$(date -u +%Y%m%d%H%M%S)_next; mkdir "$folder"
+		echo "` + nextMigration + `" >"$folder/migration.sql"; `
+	p.checkMigration(recipe+deploy+next+deploy, "sleep 1\n"+recipe,
 		`mkdir prisma/migrations/9_remove; echo 'DROP SCHEMA guard CASCADE' >prisma/migrations/9_remove/migration.sql; `+deploy)
+	p.checkNextMigration()
 }
 
 // TestNodeJestRecipe simulates a Jest suite that was written before the guard: it sends no key and has no database.

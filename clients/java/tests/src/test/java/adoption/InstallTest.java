@@ -111,10 +111,13 @@ class InstallTest {
         assertThat(flyway.load().migrate().migrationsExecuted).isOne();
         assertThat(flyway.load().migrate().migrationsExecuted).isZero();
         assertInstalled(database);
-        Files.writeString(later.resolve("V3__Remove_payonce.sql"), "DROP SCHEMA IF EXISTS guard CASCADE");
+        Files.writeString(later.resolve("V3__Add_orders.sql"), Database.ORDERS);
+        assertThat(flyway.load().migrate().migrationsExecuted).isOne();
+        assertThat(database.count("public.orders")).isZero();
+        Files.writeString(later.resolve("V4__Remove_payonce.sql"), "DROP SCHEMA IF EXISTS guard CASCADE");
         flyway.load().migrate();
         assertThat(database.jdbc().queryForList(FUNCTIONS)).isEmpty();
-        assertThat(flyway.dataSource("jdbc:h2:mem:flyway", "", "").load().migrate().migrationsExecuted).isEqualTo(2);
+        assertThat(flyway.dataSource("jdbc:h2:mem:flyway", "", "").load().migrate().migrationsExecuted).isEqualTo(3);
     }
 
     @Test
@@ -136,6 +139,17 @@ class InstallTest {
         runLiquibase(database.source(), folder, 1);
         assertThat(database.jdbc().queryForList(FUNCTIONS)).isEmpty();
         runLiquibase(new DriverManagerDataSource("jdbc:h2:mem:liquibase"), folder, 0);
+    }
+
+    @Test
+    void runsTheNextChangeSetAfterLiquibasesRecipe(@TempDir Path folder) throws Exception {
+        Database database = Database.createEmpty();
+        Files.writeString(Files.createDirectories(folder.resolve("META-INF/payonce")).resolve("guard.sql"),
+            GuardSql.readScript("guard"));
+        Files.writeString(folder.resolve("changelog.yaml"), Manual.readBlock("docs/spring.md", "databaseChangeLog")
+            + "  - changeSet: {id: orders, author: shop, changes: [{sql: {sql: '" + Database.ORDERS + "'}}]}");
+        runLiquibase(database.source(), folder, 0);
+        assertThat(database.count("public.orders") + database.count("guard.idempotency_keys")).isZero();
     }
 
     @Test
