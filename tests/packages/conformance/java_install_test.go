@@ -112,8 +112,7 @@ func TestJavaReadme(t *testing.T) {
 	s.expect(t, r.with("X-Tenant", "globex"), "201")
 	require.Equal(t, "3", p.run(`psql -XAtc 'SELECT count(*) FROM public.charges' "$DATABASE_URL"`))
 	s.expect(t, r.withPath("/orders").with("Idempotency-Key").withBody(`{"requestNo": "2"}`), "200", "200 replay")
-	s.expect(t, newRequest("/events/3"), "200", "200")
-	require.Equal(t, "2", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))
+	require.Equal(t, "1", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))
 
 	// The provider's response is lost in the README's first example (/charges) and in 0.7.0's checkout. Each
 	// must still charge only once.

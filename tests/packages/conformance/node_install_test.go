@@ -29,7 +29,7 @@ func checkNestQuickStart(t *testing.T, p *project) {
 func TestInstallNode(t *testing.T) {
 	t.Parallel()
 	p := newNodeProject(t)
-	p.run(`echo {} >package.json; npm install express@5.3.0 pg`)
+	p.run(`ln -s "$ROOT" ../payonce; echo {} >package.json; npm install express@5.3.0 pg`)
 	p.run(p.readBlock(nodeReadme, "CREATE TABLE"))
 	p.followReadme("node", "main.mjs", "exec node main.mjs")
 	const countCharges = `psql -XAtc 'SELECT count(*) FROM public.charges' "$DATABASE_URL"`
@@ -37,12 +37,6 @@ func TestInstallNode(t *testing.T) {
 	p.run(`cmp node_modules/payonce/LICENSE "$ROOT/LICENSE"`)
 	checkNestQuickStart(t, p)
 	require.Equal(t, "4", p.run(countCharges))
-	p.run(`psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"`)
-	p.write("once.mjs", p.readBlock(nodeDocs+"jobs.md", "await once(")+`
-		for (const id of ['1', '1']) await handle({ id, order: 'once' })
-		console.log((await knex('orders').where({ id: 'once' })).length)
-		await knex.destroy()`)
-	require.Equal(t, "1", p.run(`ln -s "$MODULES/knex" node_modules/knex; node once.mjs`))
 	p.write("pnpm/package.json", "{}")
 	p.run(`cd pnpm; "$MODULES/.bin/pnpm" add "git+file://$ORIGIN#path:clients/node"`)
 	p.checkScript("pnpm/node_modules/.bin/payonce-guard")

@@ -1,0 +1,35 @@
+'use strict'
+// Runs the Alipay receiver of docs/jobs.md.
+
+const assert = require('node:assert/strict')
+const { readFileSync } = require('node:fs')
+const { after, before, test } = require('node:test')
+const createKnex = require('knex')
+const { once } = require('..')
+const { admin, createKey, passTime } = require('./support')
+
+const page = readFileSync(`${__dirname}/../docs/jobs.md`, 'utf8')
+const source = /```js\nimport createKnex([^]*?)```/.exec(page)[1].replace(/.*from '.*/g, '')
+const [knex, creditPayment] = new Function('createKnex', 'once', `${source}; return [knex, creditPayment]`)(
+  createKnex, once)
+
+before(() => admin.query('CREATE TABLE orders (id text, paid boolean); CREATE TABLE credits (order_id text)'))
+after(() => admin.query('DROP TABLE orders, credits').then(() => knex.destroy()))
+
+for (const ttl of ['two years', '30 days']) {
+  test(`TRADE_FINISHED after 400 days credits nothing, with a key that was stored for ${ttl}`, async () => {
+    const [order, trade] = [createKey(), createKey()]
+    const deliver = (status) => creditPayment({ trade_status: status, trade_no: trade, out_trade_no: order })
+    const countCredits = async () => (await knex('credits').where({ order_id: order })).length
+    const key = () => knex('guard.idempotency_keys').where({ key: trade })
+    await knex('orders').insert({ id: order, paid: false })
+    await deliver('WAIT_BUYER_PAY')
+    assert.equal(await countCredits(), 0)
+    await Promise.all([deliver('TRADE_SUCCESS'), deliver('TRADE_SUCCESS')])
+    if (ttl === '30 days') await key().update({ expires_at: knex.raw("now() + '30 days'") })
+    await passTime(trade, '400 days')
+    assert.equal((await key().whereRaw('expires_at > now()')).length, ttl === '30 days' ? 0 : 1)
+    await deliver('TRADE_FINISHED')
+    assert.equal(await countCredits(), 1)
+  })
+}
