@@ -10,6 +10,7 @@
  * @property {() => boolean} isFull
  * @property {() => boolean} isClosed
  * @property {() => boolean} [hasIdle] Whether an open connection is free.
+ * @property {(error: unknown) => void} [noteError] Called when one of the guard's statements has failed.
  * @property {(client: PoolClient) => boolean} [isShared] Whether the handler can use this client without the guard seeing it, as in a test.
  */
 
@@ -121,6 +122,7 @@ class Connection {
       result = await withDeadline(sent, deadline)
     } catch (/** @type {any} */ error) {
       this.broken ||= error.severity !== 'ERROR' || error.code === UNKNOWN_STATEMENT
+      this.#source.noteError?.(error)
       throw error
     }
     if (this.#unconfirmed) throw new UnconfirmedError('the wait for a synchronous standby was cancelled')

@@ -137,6 +137,7 @@ class Guard {
       await transaction.awaitHandler()
     } catch (error) {
       transaction.ended = true
+      this.#transactions.noteError?.(error)
       await transaction.session.end(false)
       throw error
     }

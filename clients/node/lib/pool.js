@@ -6,7 +6,7 @@
 /** @typedef {Source & Partial<Pick<OwnPool, 'close' | 'resume'>>} GuardPool */
 
 const { Client, Pool } = require('pg')
-const { FINISH_TIMEOUT, describePool, hasIdleClient, isPoolFull } = require('./connection')
+const { FINISH_TIMEOUT, commitCall, describePool, hasIdleClient, isPoolFull } = require('./connection')
 const { STAND_IN_HINT, refuse, testing } = require('./setup')
 const { outsideTransaction } = require('./transaction')
 
@@ -16,6 +16,9 @@ const DEFAULTS = { idleTimeoutMillis: 0, keepAlive: true, keepAliveInitialDelayM
 // A request that is still running after close() may open a new connection. Close that connection after one idle second, because a
 // test's DROP DATABASE waits only five seconds for other sessions.
 const AFTER_CLOSE = { idleTimeoutMillis: 1000, min: 0 }
+const READ_ONLY = '25006'
+const SHOW_READ_ONLY = { name: '', text: 'SHOW transaction_read_only', values: [] }
+const PROBE_PAUSE = 500 // milliseconds between two tries to reach a host that takes writes
 
 /**
  * Adds an error listener if the pool has none. Without one, a database restart would crash the process.
@@ -26,9 +29,19 @@ const listenForErrors = (pool) => pool.listenerCount('error') ? pool : pool.on('
 /** @type {(settings: ClientConfig) => boolean} */
 const namesDatabase = ({ connectionString, host, database }) => Boolean(connectionString || host || database)
 
+/**
+ * Rethrows an error of connecting. Older versions of pg attach a malformed URL to it, including the password.
+ * @type {(error: any) => never}
+ */
+function hideUrl (error) {
+  if (error?.code === 'ERR_INVALID_URL') delete error.input
+  throw error
+}
+
 /** @implements {Source} */
 class OwnPool {
   #config
+  #claimTimeout
   #defaults
   #readSettings
   /** @type {ClientConfig} */
@@ -38,6 +51,11 @@ class OwnPool {
   #closed = false
   /** @type {Promise<unknown>} */
   #ending = Promise.resolve()
+  /** Counts the moves to another host. Connections of an earlier generation are closed instead of being reused. */
+  #generation = 0
+  /** @type {WeakMap<PoolClient, number>} */
+  #generations = new WeakMap()
+  #nextProbe = 0
 
   /**
    * @param {PoolConfig} config @param {number} claimTimeout
@@ -45,6 +63,7 @@ class OwnPool {
    */
   constructor (config, claimTimeout, readSettings) {
     this.#config = config
+    this.#claimTimeout = claimTimeout
     this.#defaults = { ...DEFAULTS, connectionTimeoutMillis: Math.max(claimTimeout, FINISH_TIMEOUT) }
     this.#readSettings = readSettings
   }
@@ -61,6 +80,15 @@ class OwnPool {
   }
 
   async acquire () {
+    for (;;) {
+      const client = await this.#connect().catch(hideUrl)
+      if (!this.#generations.has(client)) this.#generations.set(client, this.#generation)
+      if (this.#generations.get(client) === this.#generation) return client
+      client.release(true)
+    }
+  }
+
+  async #connect () {
     const pool = this.#pool
     const mayConnect = !pool || (pool.idleCount <= pool.waitingCount && !(pool.totalCount >= pool.options?.max))
     if (mayConnect && this.#readSettings) this.#settings = await this.#readSettings()
@@ -70,6 +98,24 @@ class OwnPool {
   /** @param {PoolClient} client @param {boolean} broken */
   release (client, broken) {
     client.release(broken)
+  }
+
+  /**
+   * If the database has become read-only, opens a connection beside the pool, which may be full. Only if that one
+   * takes writes are the pool's connections replaced. Until then they still serve replays.
+   * @param {any} error
+   */
+  noteError (error) {
+    if (error?.code !== READ_ONLY || this.#closed || performance.now() < this.#nextProbe) return
+    this.#nextProbe = Infinity
+    const probe = new OwnPool(this.#config, this.#claimTimeout, this.#readSettings)
+    commitCall(probe, SHOW_READ_ONLY, this.#claimTimeout)
+      .then((row) => { if (row.transaction_read_only === 'off') this.#generation++ })
+      .finally(() => {
+        this.#nextProbe = performance.now() + PROBE_PAUSE
+        return probe.close()
+      })
+      .catch((cause) => console.warn('payonce: the database is read-only, and a new connection failed:', String(cause)))
   }
 
   isFull () {

@@ -3,7 +3,7 @@
 /** @import { Source } from './connection' */
 /** @import { Database } from './database' */
 
-const { FINISH_TIMEOUT, commitCall } = require('./connection')
+const { DENIED, FINISH_TIMEOUT, commitCall } = require('./connection')
 const contract = require('./contract.json')
 const { checkVersion, explainFailure } = require('./version')
 
@@ -32,14 +32,22 @@ async function logOverdue (database, source) {
   if (warning) console.warn(`payonce: warning: ${warning}`)
 }
 
-/** @type {(database: Database, source: Source) => Promise<number>} */
+/**
+ * Starts each batch where the last one ended. While a backup holds a snapshot, deleted keys stay in the index, and a
+ * scan from the start would read them all again.
+ * @type {(database: Database, source: Source) => Promise<number>}
+ */
 async function purge (database, source) {
-  for (let total = 0; ;) {
-    const { deleted } = await commitCall(source, database.bind('purge', []), FINISH_TIMEOUT).catch(async (error) => {
-      throw await explainFailure(error, database, source)
-    })
+  for (let total = 0, from = '-infinity'; ;) {
+    const { deleted, last } = await commitCall(source, database.bind('purge_batch', [from]), FINISH_TIMEOUT)
+      .catch((error) => {
+        if (error.code !== DENIED) throw error
+        return commitCall(source, database.bind('purge', []), FINISH_TIMEOUT) // a role may have only this function
+      })
+      .catch(async (error) => { throw await explainFailure(error, database, source) })
     if (Number(deleted) === 0) return logOverdue(database, source).then(() => total)
     total += Number(deleted)
+    from = last ?? from
   }
 }
 

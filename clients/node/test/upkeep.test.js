@@ -8,7 +8,7 @@ const { promisify } = require('node:util')
 const { Guard, sql } = require('..')
 const { guard_version: version, statements } = require('../lib/contract.json')
 const { layers } = require('./layers')
-const { admin, captureLog, connectionString, createKey, createName } = require('./support')
+const { admin, captureLog, connectionString, createKey, createName, waitUntil } = require('./support')
 
 const [schema, role] = [createName('own'), createName('guard.Shop')]
 const url = Object.assign(new URL(connectionString), { username: role, password: 'secret' }).href
@@ -38,6 +38,41 @@ test('check reports expired keys, and purge deletes all of them and no other', a
     UPDATE ${schema}.idempotency_keys SET expires_at = now() - interval '90 days' WHERE scope = 'queue' AND key <> '0'`)
   await guard.check()
   assert.deepEqual([count(/warning: .*purge/i), await guard.purge(), (await command('purge')).stdout], [1, 1500, '0\n'])
+})
+
+const addExpired = (count) => admin.query(`
+  SELECT ${schema}.once('old', '0');
+  INSERT INTO ${schema}.idempotency_keys SELECT copy.*
+    FROM ${schema}.idempotency_keys AS k, generate_series(1, ${count}) AS i,
+         jsonb_populate_record(k, jsonb_build_object('key', i, 'expires_at', now() - i * interval '1 s')) AS copy
+   WHERE k.scope = 'old' AND k.key = '0'`)
+
+test('while a snapshot is open, ten times the keys cost at most twelve times the index entries', async (t) => {
+  const countReads = async () => {
+    const sessions = 'SELECT FROM pg_stat_activity WHERE application_name = $1'
+    await waitUntil(async () => (await admin.query(sessions, [schema])).rowCount === 0) // they report when they end
+    const reads = 'SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE schemaname = $1'
+    return Number((await admin.query(reads, [schema])).rows[0].sum)
+  }
+  const [purger, reads] = [new Guard({ connectionString: url, schema, application_name: schema }), []]
+  for (const count of [3000, 30000]) {
+    await admin.query(`VACUUM ${schema}.idempotency_keys`)
+    await addExpired(count)
+    const backup = await admin.connect()
+    await backup.query('BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT')
+    const before = await countReads()
+    assert.equal(await purger.purge().finally(() => backup.release(true)), count)
+    reads.push(await countReads() - before)
+  }
+  t.diagnostic(`index entries: ${reads}`)
+  assert.ok(reads[0] >= 3000 && reads[1] <= 12 * reads[0], String(reads))
+})
+
+test('a role that may call only purge_expired still purges', async () => {
+  await addExpired(1001)
+  await admin.query(`REVOKE ALL ON FUNCTION ${schema}.purge_batch FROM "${role}"`)
+  assert.equal(await guard.purge(), 1001)
+  await admin.query(`SELECT ${schema}.grant_access($1)`, [role])
 })
 
 test('check and purge report overdue notes, and purge works if it cannot look', async (t) => {
