@@ -1209,6 +1209,7 @@ public class IdempotencyGuard implements Filter {
         static final String ONCE = "SELECT guard.once(p_scope => ?::text, p_key => ?::text, p_ttl => make_interval(secs => ?::float8)) AS ok";
         static final String OVERDUE = "SELECT coalesce(pg_catalog.min(problem || ' ' || remedy), '') AS warning FROM guard.check_installation() WHERE code = 'notes_overdue'";
         static final String PURGE = "SELECT guard.purge_expired() AS deleted";
+        static final String PURGE_BATCH = "SELECT deleted, pg_catalog.to_json(last) #>> '{}' AS last FROM guard.purge_batch(1000, ?::text::timestamptz, '30 days')";
         static final String RECORD_CLAIM = "SELECT * FROM guard.record_claim(?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String RECORD_COMMIT = "SELECT * FROM guard.record_commit(?, ?, ?)";
         static final String RENEW = "SELECT * FROM guard.renew_request(?, ?, ?, ?)";
@@ -1594,7 +1595,8 @@ public class IdempotencyGuard implements Filter {
             if (transaction == null) {
                 return Lease.startExtending(this, fence);
             }
-            SpareConnections connections = new SpareConnections(guard, claimedHere ? transaction.findPool() : null);
+            SpareConnections connections =
+                new SpareConnections(guard, claimedHere ? transaction.findPool() : null, route.lease());
             return Lease.startRenewing(this, fence, connections);
         }
     }
@@ -1968,6 +1970,7 @@ public class IdempotencyGuard implements Filter {
         private final String schema;
         /** The quoted schema name that replaces "guard." in every statement, or null if the schema is the default one. */
         private final String qualifier;
+        private final Runnable onReadOnly;
 
         /**
          * The pool must be reserved for the guard. In a shared pool, requests that each hold one connection could deadlock while waiting for a second.
@@ -1978,6 +1981,12 @@ public class IdempotencyGuard implements Filter {
 
         /** Creates a guard with a custom timeout for connecting and claiming, such as for a database that is suspended when idle. */
         public Guard(DataSource pool, String schema, Duration claimTimeout) {
+            this(pool, schema, claimTimeout, () -> { });
+        }
+
+        /** For adapters that own the pool: {@code onReadOnly} runs whenever one of its connections refuses a write. */
+        public Guard(DataSource pool, String schema, Duration claimTimeout, Runnable onReadOnly) {
+            this.onReadOnly = onReadOnly;
             claimTimeoutMs = claimTimeout.toMillis();
             if (claimTimeoutMs <= 0 || claimTimeoutMs > Integer.MAX_VALUE) {
                 throw new IllegalArgumentException("the claim timeout must be between 1 millisecond and 24 days");
@@ -2049,6 +2058,9 @@ public class IdempotencyGuard implements Filter {
                     sent.incrementAndGet();
                     return commit(db, timeoutMs, sql, arguments);
                 } catch (SQLException e) {
+                    if ("25006".equals(e.getSQLState())) {
+                        onReadOnly.run();
+                    }
                     backoff.pauseOrThrow(e, e instanceof PoolFullException ? Math.max(timeoutMs, BUSY_TIMEOUT_MS) : timeoutMs);
                 }
             }
@@ -2212,6 +2224,7 @@ public class IdempotencyGuard implements Filter {
     /** Installs the guard's SQL, and checks that it is as new as this package needs. */
     public static final class GuardSql {
         private static final String RESOURCE = "/META-INF/payonce/guard.sql";
+        private static final String DENIED = "42501";
         private static final String NO_SCHEMA = "3F000";
         private static final String NO_FUNCTION = "42883";
         private static final String LIST_PROBLEMS =
@@ -2291,15 +2304,33 @@ public class IdempotencyGuard implements Filter {
             Guard guard = new Guard(database, schema);
             long total = 0;
             try (Connection db = database.getConnection()) {
+                String from = "-infinity";
                 for (int deleted = -1; deleted != 0 && !Thread.currentThread().isInterrupted(); total += deleted) {
-                    deleted = (Integer) guard.beginReadCommitted(db, PURGE_TIMEOUT_MS, Contract.PURGE + "; COMMIT")
-                        .columns().get("deleted");
+                    Row batch = purgeBatch(guard, db, from);
+                    deleted = (Integer) batch.columns().get("deleted");
+                    from = Objects.requireNonNullElse(batch.text("last"), from);
                 }
             }
             if (!Thread.currentThread().isInterrupted()) {
                 logOverdue(guard, database);
             }
             return total;
+        }
+
+        /**
+         * Starts where the last batch ended. While a backup holds a snapshot, deleted keys stay in the index, and a scan
+         * from the start would read them all again.
+         */
+        private static Row purgeBatch(Guard guard, Connection db, String from) throws SQLException {
+            try {
+                return guard.beginReadCommitted(db, PURGE_TIMEOUT_MS, Contract.PURGE_BATCH + "; COMMIT", from);
+            } catch (SQLException e) {
+                if (!DENIED.equals(e.getSQLState())) {
+                    throw e;
+                }
+                db.rollback(); // A role may have been granted only the function below.
+                return guard.beginReadCommitted(db, PURGE_TIMEOUT_MS, Contract.PURGE + "; COMMIT");
+            }
         }
 
         private static void logOverdue(Guard guard, DataSource database) {
@@ -2663,6 +2694,41 @@ public class IdempotencyGuard implements Filter {
             } catch (NoSuchMethodException e) {
                 return null;
             }
+        }
+    }
+
+    /** For adapters: opens the guard's own connections, so that they soon get past a host that does not respond. */
+    public static final class Hosts {
+        private static final Pattern SEVERAL = Pattern.compile("jdbc:postgresql://[^/?]*,");
+        private static final String TIMEOUT = "connectTimeout";
+        /** In seconds. The driver's default of 10 outlasts a claim's timeout, and may outlast a lease. */
+        private static final String SHORT_TIMEOUT = "1";
+
+        /** Opens a connection with the given properties of the driver. */
+        public interface Connector {
+            Connection connect(Properties settings) throws SQLException;
+        }
+
+        private Hosts() {
+        }
+
+        /**
+         * If the URL names several hosts and the application has set no timeout, first gives each host a short time to
+         * accept the connection. If none does, or in any other case, connects with the settings as they are.
+         */
+        public static Connection connect(String url, Properties settings, Connector connector) throws SQLException {
+            if (SEVERAL.matcher(url).lookingAt() && !url.contains(TIMEOUT + "=") && !settings.containsKey(TIMEOUT)) {
+                Properties hurried = (Properties) settings.clone();
+                hurried.setProperty(TIMEOUT, SHORT_TIMEOUT);
+                try {
+                    return connector.connect(hurried);
+                } catch (SQLException e) {
+                    if (!"08001".equals(e.getSQLState())) {
+                        throw e;
+                    }
+                }
+            }
+            return connector.connect(settings);
         }
     }
 
@@ -3138,9 +3204,9 @@ public class IdempotencyGuard implements Filter {
     /** Keeps the key of a running handler, by prolonging its lease three times per lease length. */
     private static final class Lease {
         static final ScheduledThreadPoolExecutor TIMER = new ScheduledThreadPoolExecutor(1, Pools::newDaemon);
+        static final int TICKS_PER_LEASE = 3;
         /** A hung handler loses its key after this many lease lengths. */
         private static final int MAX_LEASES = 10;
-        private static final int TICKS_PER_LEASE = 3;
 
         static {
             TIMER.setRemoveOnCancelPolicy(true);
@@ -3992,6 +4058,8 @@ public class IdempotencyGuard implements Filter {
         private static final Class<?> HIKARI = findClass("com.zaxxer.hikari.HikariDataSource");
 
         private final Guard guard;
+        /** A new connection may first have to wait for a silent host, so it gets the time until the next renewal. */
+        private final long connectTimeoutMs;
         /** The ways to connect, in the order in which they are tried. A way returns null if it does not apply. */
         private final List<Pools.Opener> ways = new ArrayList<>();
 
@@ -3999,14 +4067,15 @@ public class IdempotencyGuard implements Filter {
          * Call this on the request's thread, where a routing DataSource knows its tenant. {@code application} is the pool
          * on which the key was claimed, or null if that was the guard's own.
          */
-        SpareConnections(Guard guard, DataSource application) {
+        SpareConnections(Guard guard, DataSource application, Duration lease) {
             this.guard = guard;
+            connectTimeoutMs = Math.max(guard.claimTimeoutMs, lease.toMillis() / Lease.TICKS_PER_LEASE);
             addWays(application);
             if (guard.pool != application) {
                 addWays(guard.pool);
             }
             if (guard.pool != null && (HIKARI == null || guard.pool.getClass() != HIKARI)) {
-                ways.add(guard.pool::getConnection);
+                ways.add(() -> Pools.open(guard.pool::getConnection, connectTimeoutMs));
             }
         }
 
@@ -4014,7 +4083,7 @@ public class IdempotencyGuard implements Filter {
         Row call(String sql, Object... arguments) throws SQLException {
             SQLException failure = new SQLException("the guard has no pool of its own");
             for (Pools.Opener way : ways) {
-                try (Connection db = Pools.open(way, guard.claimTimeoutMs)) {
+                try (Connection db = way.open()) {
                     if (db != null) {
                         return guard.commit(db, guard.claimTimeoutMs, sql, arguments);
                     }
@@ -4029,8 +4098,8 @@ public class IdempotencyGuard implements Filter {
             try {
                 if (HIKARI != null && source != null && source.isWrapperFor(HIKARI)) {
                     DataSource pool = (DataSource) source.unwrap(HIKARI);
-                    ways.add(() -> borrowIdle(pool));
-                    ways.add(() -> openOutside(pool));
+                    ways.add(() -> Pools.open(() -> borrowIdle(pool), guard.claimTimeoutMs));
+                    ways.add(() -> Pools.open(() -> openOutside(pool), connectTimeoutMs));
                 }
             } catch (SQLException | RuntimeException e) {
                 Guard.LOG.fine("cannot find the pool behind a DataSource: " + e);
@@ -4074,7 +4143,7 @@ public class IdempotencyGuard implements Filter {
                 settings.compute("password", (name, given) -> password == null ? given : password);
             }
             settings.computeIfAbsent("password", name -> password);
-            return DriverManager.getConnection(url, settings);
+            return Hosts.connect(url, settings, chosen -> DriverManager.getConnection(url, chosen));
         }
 
         private static Object read(Object bean, String property) throws SQLException {

@@ -330,7 +330,8 @@ final class DatabaseAttempt extends Attempt {
         if (transaction == null) {
             return Lease.startExtending(this, fence);
         }
-        SpareConnections connections = new SpareConnections(guard, claimedHere ? transaction.findPool() : null);
+        SpareConnections connections =
+            new SpareConnections(guard, claimedHere ? transaction.findPool() : null, route.lease());
         return Lease.startRenewing(this, fence, connections);
     }
 }

@@ -36,6 +36,7 @@ public final class Guard {
     private final String schema;
     /** The quoted schema name that replaces "guard." in every statement, or null if the schema is the default one. */
     private final String qualifier;
+    private final Runnable onReadOnly;
 
     /**
      * The pool must be reserved for the guard. In a shared pool, requests that each hold one connection could deadlock while waiting for a second.
@@ -46,6 +47,12 @@ public final class Guard {
 
     /** Creates a guard with a custom timeout for connecting and claiming, such as for a database that is suspended when idle. */
     public Guard(DataSource pool, String schema, Duration claimTimeout) {
+        this(pool, schema, claimTimeout, () -> { });
+    }
+
+    /** For adapters that own the pool: {@code onReadOnly} runs whenever one of its connections refuses a write. */
+    public Guard(DataSource pool, String schema, Duration claimTimeout, Runnable onReadOnly) {
+        this.onReadOnly = onReadOnly;
         claimTimeoutMs = claimTimeout.toMillis();
         if (claimTimeoutMs <= 0 || claimTimeoutMs > Integer.MAX_VALUE) {
             throw new IllegalArgumentException("the claim timeout must be between 1 millisecond and 24 days");
@@ -117,6 +124,9 @@ public final class Guard {
                 sent.incrementAndGet();
                 return commit(db, timeoutMs, sql, arguments);
             } catch (SQLException e) {
+                if ("25006".equals(e.getSQLState())) {
+                    onReadOnly.run();
+                }
                 backoff.pauseOrThrow(e, e instanceof PoolFullException ? Math.max(timeoutMs, BUSY_TIMEOUT_MS) : timeoutMs);
             }
         }

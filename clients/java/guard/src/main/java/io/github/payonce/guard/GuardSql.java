@@ -8,6 +8,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import javax.sql.DataSource;
@@ -15,6 +16,7 @@ import javax.sql.DataSource;
 /** Installs the guard's SQL, and checks that it is as new as this package needs. */
 public final class GuardSql {
     private static final String RESOURCE = "/META-INF/payonce/guard.sql";
+    private static final String DENIED = "42501";
     private static final String NO_SCHEMA = "3F000";
     private static final String NO_FUNCTION = "42883";
     private static final String LIST_PROBLEMS =
@@ -94,15 +96,33 @@ public final class GuardSql {
         Guard guard = new Guard(database, schema);
         long total = 0;
         try (Connection db = database.getConnection()) {
+            String from = "-infinity";
             for (int deleted = -1; deleted != 0 && !Thread.currentThread().isInterrupted(); total += deleted) {
-                deleted = (Integer) guard.beginReadCommitted(db, PURGE_TIMEOUT_MS, Contract.PURGE + "; COMMIT")
-                    .columns().get("deleted");
+                Row batch = purgeBatch(guard, db, from);
+                deleted = (Integer) batch.columns().get("deleted");
+                from = Objects.requireNonNullElse(batch.text("last"), from);
             }
         }
         if (!Thread.currentThread().isInterrupted()) {
             logOverdue(guard, database);
         }
         return total;
+    }
+
+    /**
+     * Starts where the last batch ended. While a backup holds a snapshot, deleted keys stay in the index, and a scan
+     * from the start would read them all again.
+     */
+    private static Row purgeBatch(Guard guard, Connection db, String from) throws SQLException {
+        try {
+            return guard.beginReadCommitted(db, PURGE_TIMEOUT_MS, Contract.PURGE_BATCH + "; COMMIT", from);
+        } catch (SQLException e) {
+            if (!DENIED.equals(e.getSQLState())) {
+                throw e;
+            }
+            db.rollback(); // A role may have been granted only the function below.
+            return guard.beginReadCommitted(db, PURGE_TIMEOUT_MS, Contract.PURGE + "; COMMIT");
+        }
     }
 
     private static void logOverdue(Guard guard, DataSource database) {

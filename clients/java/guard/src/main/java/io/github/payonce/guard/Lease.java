@@ -11,9 +11,9 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 /** Keeps the key of a running handler, by prolonging its lease three times per lease length. */
 final class Lease {
     static final ScheduledThreadPoolExecutor TIMER = new ScheduledThreadPoolExecutor(1, Pools::newDaemon);
+    static final int TICKS_PER_LEASE = 3;
     /** A hung handler loses its key after this many lease lengths. */
     private static final int MAX_LEASES = 10;
-    private static final int TICKS_PER_LEASE = 3;
 
     static {
         TIMER.setRemoveOnCancelPolicy(true);

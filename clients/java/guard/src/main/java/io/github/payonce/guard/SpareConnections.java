@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.sql.Statement;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
@@ -18,6 +19,8 @@ final class SpareConnections {
     private static final Class<?> HIKARI = findClass("com.zaxxer.hikari.HikariDataSource");
 
     private final Guard guard;
+    /** A new connection may first have to wait for a silent host, so it gets the time until the next renewal. */
+    private final long connectTimeoutMs;
     /** The ways to connect, in the order in which they are tried. A way returns null if it does not apply. */
     private final List<Pools.Opener> ways = new ArrayList<>();
 
@@ -25,14 +28,15 @@ final class SpareConnections {
      * Call this on the request's thread, where a routing DataSource knows its tenant. {@code application} is the pool
      * on which the key was claimed, or null if that was the guard's own.
      */
-    SpareConnections(Guard guard, DataSource application) {
+    SpareConnections(Guard guard, DataSource application, Duration lease) {
         this.guard = guard;
+        connectTimeoutMs = Math.max(guard.claimTimeoutMs, lease.toMillis() / Lease.TICKS_PER_LEASE);
         addWays(application);
         if (guard.pool != application) {
             addWays(guard.pool);
         }
         if (guard.pool != null && (HIKARI == null || guard.pool.getClass() != HIKARI)) {
-            ways.add(guard.pool::getConnection);
+            ways.add(() -> Pools.open(guard.pool::getConnection, connectTimeoutMs));
         }
     }
 
@@ -40,7 +44,7 @@ final class SpareConnections {
     Row call(String sql, Object... arguments) throws SQLException {
         SQLException failure = new SQLException("the guard has no pool of its own");
         for (Pools.Opener way : ways) {
-            try (Connection db = Pools.open(way, guard.claimTimeoutMs)) {
+            try (Connection db = way.open()) {
                 if (db != null) {
                     return guard.commit(db, guard.claimTimeoutMs, sql, arguments);
                 }
@@ -55,8 +59,8 @@ final class SpareConnections {
         try {
             if (HIKARI != null && source != null && source.isWrapperFor(HIKARI)) {
                 DataSource pool = (DataSource) source.unwrap(HIKARI);
-                ways.add(() -> borrowIdle(pool));
-                ways.add(() -> openOutside(pool));
+                ways.add(() -> Pools.open(() -> borrowIdle(pool), guard.claimTimeoutMs));
+                ways.add(() -> Pools.open(() -> openOutside(pool), connectTimeoutMs));
             }
         } catch (SQLException | RuntimeException e) {
             Guard.LOG.fine("cannot find the pool behind a DataSource: " + e);
@@ -100,7 +104,7 @@ final class SpareConnections {
             settings.compute("password", (name, given) -> password == null ? given : password);
         }
         settings.computeIfAbsent("password", name -> password);
-        return DriverManager.getConnection(url, settings);
+        return Hosts.connect(url, settings, chosen -> DriverManager.getConnection(url, chosen));
     }
 
     private static Object read(Object bean, String property) throws SQLException {

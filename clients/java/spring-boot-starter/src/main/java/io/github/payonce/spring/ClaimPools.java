@@ -12,7 +12,6 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 import org.springframework.boot.jdbc.DataSourceUnwrapper;
 import org.springframework.jdbc.datasource.AbstractDataSource;
-import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.util.Assert;
 
@@ -31,6 +30,7 @@ final class ClaimPools {
     /** Maps each of the application's pools to the guard's copy of it. A routing DataSource has several pools. */
     private final Map<DataSource, HikariDataSource> copies = new ConcurrentHashMap<>();
     private final HikariDataSource configured;
+    private final WritableHostProbe probe = new WritableHostProbe();
     /**
      * A DataSource that always fails. The guard uses it in place of a pool if the application has no DataSource, or one that is not PostgreSQL. The
      * guard then never connects to that database.
@@ -49,7 +49,7 @@ final class ClaimPools {
     /** Logs setup problems that would make requests fail, such as missing SQL. Throws if the guard cannot create its own pool. */
     void checkAtStartup(boolean hasTransactions) {
         if (configured != null) {
-            GuardSql.checkAtStartup(newConfiguredSource(), properties.schema());
+            GuardSql.checkAtStartup(new ConfiguredDataSource(properties), properties.schema());
             if (!hasTransactions) {
                 return;
             }
@@ -76,7 +76,7 @@ final class ClaimPools {
 
     /** Returns a DataSource for every database that holds keys. None of them starts one of the guard's pools. */
     Collection<DataSource> listDatabases() {
-        return configured != null ? List.of(newConfiguredSource())
+        return configured != null ? List.of(new ConfiguredDataSource(properties))
             : routing != null ? routing.getResolvedDataSources().values() : Stream.ofNullable(application).toList();
     }
 
@@ -99,6 +99,13 @@ final class ClaimPools {
         HikariDataSource target = transactional || configured == null ? findHikari(routing) : null;
         Assert.state(target != null || configured != null, "the routing DataSource has no HikariCP pool for this request");
         return target == null ? configured : findCopy(target);
+    }
+
+    /** Call this when a pool's connection has refused a write. It leaves the application's pools alone. */
+    void noteReadOnly(DataSource pool) {
+        if (pool instanceof HikariDataSource own && (own == configured || copies.containsValue(own))) {
+            probe.start(own);
+        }
     }
 
     /** Closes the idle connections, and keeps none open from now on. */
@@ -134,15 +141,10 @@ final class ClaimPools {
         return copy;
     }
 
-    private DataSource newConfiguredSource() {
-        return new DriverManagerDataSource(properties.url(), properties.username(), properties.password());
-    }
-
     private HikariDataSource openConfigured() {
         HikariDataSource pool = new HikariDataSource();
-        pool.setJdbcUrl(properties.url());
-        pool.setUsername(properties.username());
-        pool.setPassword(properties.password());
+        pool.setJdbcUrl(properties.url()); // Only Tenants reads it.
+        pool.setDataSource(new ConfiguredDataSource(properties));
         return configure(pool);
     }
 

@@ -150,7 +150,7 @@ public class GuardTemplate implements DisposableBean {
     }
 
     Guard newGuard(DataSource pool) {
-        return new Guard(pool, schema(), properties.claimTimeout());
+        return new Guard(pool, schema(), properties.claimTimeout(), () -> pools.noteReadOnly(pool));
     }
 
     DataSource dataSource() {

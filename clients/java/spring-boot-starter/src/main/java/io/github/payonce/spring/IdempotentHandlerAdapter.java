@@ -78,6 +78,7 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
     @Override
     public ModelAndView handle(HttpServletRequest request, HttpServletResponse response, Object handler) throws Exception {
         GuardedRoute route = routes.get(((HandlerMethod) handler).getMethod());
+        route.setup().warnOfOuterTransaction();
         Exchange exchange = new Exchange(null, route.options(), request, response); // GuardedCall chooses the guard.
         exchange.allowWaiting(route.allowWaiting());
         exchange.allowHtmlRefusals(template.allowsHtmlRefusals());

@@ -4,8 +4,10 @@ import com.zaxxer.hikari.HikariDataSource;
 import com.zaxxer.hikari.util.DriverDataSource;
 import com.zaxxer.hikari.util.PropertyElf;
 import io.github.payonce.guard.HikariPools;
+import io.github.payonce.guard.Hosts;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Properties;
 import javax.sql.DataSource;
 import org.springframework.beans.BeanUtils;
 import org.springframework.boot.jdbc.DataSourceUnwrapper;
@@ -36,8 +38,11 @@ final class UnpooledDataSource extends AbstractDataSource {
 
     @Override
     public Connection getConnection(String username, String password) throws SQLException {
-        DataSource source = findSource(findPool(), username, password);
-        return username == null ? source.getConnection() : source.getConnection(username, password);
+        HikariDataSource pool = findPool();
+        return Hosts.connect(String.valueOf(pool.getJdbcUrl()), pool.getDataSourceProperties(), settings -> {
+            DataSource source = findSource(pool, settings, username, password);
+            return username == null ? source.getConnection() : source.getConnection(username, password);
+        });
     }
 
     @Override
@@ -46,16 +51,16 @@ final class UnpooledDataSource extends AbstractDataSource {
         // is configured with a JDBC URL uses the global timeout of DriverManager.
     }
 
-    private static DataSource findSource(HikariDataSource pool, String username, String password) {
+    private static DataSource findSource(HikariDataSource pool, Properties settings, String username, String password) {
         if (pool.getDataSource() != null) {
             return pool.getDataSource();
         }
         if (pool.getDataSourceClassName() != null) {
             DataSource source = BeanUtils.instantiateClass(ClassUtils.resolveClassName(pool.getDataSourceClassName(), null), DataSource.class);
-            PropertyElf.setTargetFromProperties(source, pool.getDataSourceProperties());
+            PropertyElf.setTargetFromProperties(source, settings);
             return source;
         }
         return pool.getJdbcUrl() == null ? new JndiDataSourceLookup().getDataSource(pool.getDataSourceJNDI())
-            : new DriverDataSource(pool.getJdbcUrl(), pool.getDriverClassName(), pool.getDataSourceProperties(), username, password);
+            : new DriverDataSource(pool.getJdbcUrl(), pool.getDriverClassName(), settings, username, password);
     }
 }
