@@ -119,7 +119,7 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 	if config.BeforeConnect == nil {
 		config.BeforeConnect = g.applyJoinedSettings
 	}
-	g.config, config = config, g.prepareForFailover(config)
+	g.config, config = config, g.prepareForFailover(config) //nolint:contextcheck // its hooks outlive ctx
 	claims := config.Copy()
 	turnOffPings(claims)
 	if g.claims, err = pgxpool.NewWithConfig(ctx, claims); err != nil {

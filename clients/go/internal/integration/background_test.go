@@ -153,7 +153,7 @@ func TestCommitWaitsForRowsThatAGoroutineReads(t *testing.T) {
 	const query = "SELECT order_id FROM orders WHERE order_id = $1"
 	for name, open := range map[string]func(context.Context, *guard.SQLTx, string) (read func() error){
 		"Query": func(ctx context.Context, tx *guard.SQLTx, id string) func() error {
-			rows := must(tx.QueryContext(ctx, query, id))
+			rows := must(tx.QueryContext(ctx, query, id)) //nolint:rowserrcheck // the returned function does
 			return func() error {
 				defer func() { _ = rows.Close() }()
 				rows.Next()
