@@ -8,14 +8,18 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
@@ -163,11 +167,32 @@ func startRolling(t *testing.T, db *pgtest.DB, released, newer string, environme
 	r.simulator, err = demoenv.NewSimulator(t.Context(), keys, r.servers[0])
 	require.NoError(t, err)
 	t.Cleanup(r.simulator.Close)
+	if queryStrings(t, db.Conn(t), "SELECT extname::text FROM pg_extension ORDER BY 1")[0] == "citus" {
+		r.environment = append(r.environment, "PAYONCE_MERCHANTS="+r.listMerchant(dir))
+	}
 	r.running = make([]*demoenv.Server, len(r.options))
 	for i := range r.running {
 		require.NoError(t, r.start(i, r.released))
 	}
 	return r
+}
+
+// listMerchant writes a merchants file, because a cluster refuses the charges of an unlisted merchant.
+func (r *rolling) listMerchant(dir string) (path string) {
+	accounts := map[string]map[string]string{"alipay": {}, "wechat": {}, "stripe": {}, "2c2p": {}}
+	for _, variable := range r.simulator.Environment(r.servers[0]) {
+		name, value, _ := strings.Cut(strings.TrimPrefix(variable, "PAYONCE_"), "=")
+		provider, key, _ := strings.Cut(strings.ToLower(name), "_")
+		if key == "notify_url" {
+			value += "/shop"
+		}
+		accounts[provider][key] = value
+	}
+	file, err := yaml.Marshal(map[string]any{"merchants": map[string]any{"shop": map[string]any{"providers": accounts}}})
+	require.NoError(r.t, err)
+	path = filepath.Join(dir, "merchants.yaml")
+	require.NoError(r.t, os.WriteFile(path, file, 0o600))
+	return path
 }
 
 // start starts a program as server number i. With --auto-migrate, it connects as the owner.
@@ -178,6 +203,9 @@ func (r *rolling) start(i int, program string, flags ...string) error {
 	}
 	r.options[i].Binary, r.options[i].Args = program, append([]string{"serve"}, flags...)
 	r.options[i].Environment = append(r.simulator.Environment(r.servers[i]), "PAYONCE_DATABASE_URL="+url)
+	if slices.ContainsFunc(r.environment, func(v string) bool { return strings.HasPrefix(v, "PAYONCE_MERCHANTS=") }) {
+		r.options[i].Environment = []string{"PAYONCE_DATABASE_URL=" + url}
+	}
 	r.options[i].Environment = append(r.options[i].Environment, r.environment...)
 	var err error
 	r.running[i], err = demoenv.NewServer(r.t.Context(), r.options[i])

@@ -78,8 +78,9 @@ func (tr *traffic) awaitStatus(order, status string) {
 }
 
 func (tr *traffic) pay(order, provider string) {
-	tr.send(chargeCall(order, provider), http.StatusCreated)
-	tr.awaitStatus(order, "paid")
+	if body := tr.send(chargeCall(order, provider), http.StatusCreated); !strings.Contains(body, `"retry":`) {
+		tr.awaitStatus(order, "paid")
+	}
 }
 
 // end refunds a part of a paid order, or refuses it, or leaves it as it is.
@@ -119,6 +120,9 @@ func (tr *traffic) handOver(leavesOrders bool) {
 	}
 	buyers.Wait()
 	tr.round++
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	require.Empty(tr.t, tr.faults)
 }
 
 // requireSales compares the ledger and the lists with the sales that have ended so far.
