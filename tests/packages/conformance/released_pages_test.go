@@ -22,6 +22,10 @@ var printedCheckouts = map[string]releasedPrograms{
 		folder: "released/v0.8.0/", commit: clientapps.PagesRelease,
 		node: "format8.mjs", python: "format8:app", java: "shop.Format8Application",
 	},
+	"0.9.0": {
+		folder: "released/v0.9.0/", commit: "24235081",
+		node: "format9.mjs", python: "format9:app", java: "shop.Format9Application",
+	},
 }
 
 // TestReleasedPages runs the checkouts that each release's manual printed, with that release's package and with the
