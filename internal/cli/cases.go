@@ -101,7 +101,10 @@ func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, id i
 		if c.ResolvedAt == nil {
 			effect := "it will no longer raise alerts"
 			if c.Kind == operator.KindHeld {
-				effect = "you keep the money, and the order stays undeliverable"
+				effect = "you keep the money unless it has already gone back, and the order stays undeliverable"
+			}
+			if adviceOn(c).UnknownRemainder {
+				delete(c.Detail, "amount")
 			}
 			err = b.confirm(cmd, fmt.Sprintf("Resolve case %d (%s of order %s, open since %s: %s): %s.",
 				id, c.Kind, terminal.Sanitize(c.OrderID), at(c.OpenedAt), facts(c.Detail), effect))

@@ -44,6 +44,10 @@ func (b *manualAction) deliverOrder(
 		seen = *order.Hold
 		question := fmt.Sprintf("Tell the shop to deliver order %s, of whose %s you still have %s.",
 			terminal.Sanitize(order.ID), amount(order.Amount, order.Currency), amount(seen.Amount, order.Currency))
+		if !order.KnowsRemainder() {
+			question = fmt.Sprintf("Tell the shop to deliver order %s, although all of its payment may have gone back.",
+				terminal.Sanitize(order.ID))
+		}
 		if err := b.confirm(cmd, question); err != nil {
 			return "", err
 		}

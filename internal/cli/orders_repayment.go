@@ -22,6 +22,9 @@ var repaymentRefusals = map[string]string{
 	"gone":               "the order has no repayment with that reference",
 }
 
+const awaitedRefundWarning = "Warning: payonce keeps sending the refund of an extra payment of %s. A repayment " +
+	"counts against the order's own payment, so the buyer would get both back.\n"
+
 // repaymentCommand holds the flags that record-repayment and reverse-repayment share.
 type repaymentCommand struct {
 	manualAction
@@ -108,6 +111,9 @@ reference is refused.`,
 					return err
 				} else if !result.IsRecorded() {
 					return printRepayment(cmd, order, result, "recorded")
+				}
+				if awaited := order.SumAwaitedRefunds(); awaited > 0 {
+					cmd.PrintErrf(awaitedRefundWarning, i18n.Locale{}.Money(awaited, order.Currency))
 				}
 				question := fmt.Sprintf("Record that %s of order %s went back to the buyer.",
 					i18n.Locale{}.Money(amount.Amount, amount.Currency), terminal.Sanitize(order.ID))

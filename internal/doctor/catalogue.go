@@ -60,6 +60,7 @@ const (
 	RefundsOverdue       Code = "refunds_overdue"
 	OutboxBacklog        Code = "outbox_backlog"
 	RefusalUnrefunded    Code = "refusal_unrefunded"
+	ExtraUnrefunded      Code = "extra_payment_unrefunded"
 	CasesOpen            Code = "cases_open"
 	CitusLayout          Code = "citus_layout"
 	CitusNode            Code = "citus_node"
@@ -243,6 +244,9 @@ var catalogue = map[Code]explanation{
 			"the finding names, and restart the servers: docs/webhooks.md."},
 	RefusalUnrefunded: {Warning, "The buyer of a refused order has neither the goods nor the money after an hour.",
 		"List the orders with `payonce orders list --state owed`. `payonce orders show` says what each waits for."},
+	ExtraUnrefunded: {Warning, "The provider has not accepted the refund of a second or late payment after an hour.",
+		"Check your balance at the provider. Do not repay the buyer in another way: payonce keeps sending the " +
+			"refund. `payonce orders list --state owed` lists the orders."},
 	CasesOpen: {Warning, "Money moved in a way that payonce cannot resolve automatically, such as an order that was paid twice.",
 		"List them with `payonce cases list`, which says what to do about each."},
 	CitusLayout: {Problem, "A key and its order do not commit together on one worker, so a failover can charge twice.",

@@ -243,6 +243,10 @@ var chinese = map[Code]Translation{
 		"已拒绝的订单尚未退款", "订单被拒绝一小时后，买家既未收到商品，也未收到退款。",
 		"请在订单列表中选择“应退未退”，或运行 `payonce orders list --state owed`。`payonce orders show` 会说明等待的原因。",
 	},
+	ExtraUnrefunded: {
+		"多付的款项尚未退回", "重复付款或迟到付款的退款，一小时后仍未被支付渠道受理。",
+		"请检查渠道账户余额。请勿通过其他方式向买家退款：系统会持续重试。可在订单列表中选择“应退未退”，或运行 `payonce orders list --state owed`。",
+	},
 	CasesOpen: {
 		"有待处理的事项", "有资金变动无法由 payonce 自动处理，例如订单被重复支付。",
 		"请在“待处理”页面或用 `payonce cases list` 查看每一项的处理办法。",

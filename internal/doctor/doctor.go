@@ -114,6 +114,7 @@ func checks() []check {
 		{"API keys", checkAPIKeys, callsPayments},
 		{"identity counters", checkCounters, callsPayments},
 		{"backlog", checkBacklog, callsPayments},
+		{"extra payments", checkExtraPayments, callsPayments},
 		{"continuity", checkContinuity, hasGuard},
 		{"recovery", checkRecovery, callsPayments},
 		{"outstanding recovery", checkOutstandingRecovery, callsPayments},

@@ -155,6 +155,11 @@ var inAnyDatabase = []proof{
 		AS 'SELECT current_database() -- Revision 1000.'`)},
 	{IndexMissing, sql(`DROP INDEX payments.cases_kind`)},
 	{IndexBuilding, sql(`DROP INDEX payments.cases_kind; SELECT pg_advisory_lock(9628173550095227)`)},
+	{ExtraUnrefunded, sql(anOrder + `
+		INSERT INTO payments.movements (movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider,
+		       amount, currency, origin, status, due_at, created_at, updated_at)
+		VALUES ('r', 'refund', 'o', 'c', 'shop', '', 0, 'alipay', 100, 'CNY', 'automatic', 'in_doubt',
+		        now() + interval '1 hour', now() - interval '61 minutes', now())`)},
 	{CasesOpen, sql(`
 		INSERT INTO payments.cases (merchant, kind, order_id, detail, opened_at)
 		VALUES ('shop', 'unknown_order', 'o', '{}', now() - interval '1 second')`)},

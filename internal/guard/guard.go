@@ -28,7 +28,7 @@ const (
 	Gone      Outcome = "gone"
 )
 
-// Outcomes lists every outcome of schema guard.
+// Outcomes lists the outcomes of guard.claim and guard.complete. The guard's other functions have more.
 func Outcomes() []Outcome {
 	return []Outcome{Claimed, Replay, Conflict, Mismatch, Completed, Gone}
 }
