@@ -96,6 +96,9 @@ func (s *shop) listAPICalls() (calls []call) {
 	for _, path := range []string{"/v1/charges", "/v1/refunds", "/v1/disputes"} {
 		calls = append(calls, s.get("dormant", "GET "+path+" of dormant", path))
 	}
+	for _, query := range []string{"status=processing", "status=processing&provider=alipay"} {
+		calls = append(calls, s.get("busy", "GET /v1/orders?"+query+" of busy", "/v1/orders?limit=20&"+query))
+	}
 	return append(calls, s.get("plain", "GET /v1/orders?status=paid of plain", "/v1/orders?status=paid"),
 		s.get("plain", "GET /v1/orders?status=closed of plain", "/v1/orders?status=closed"))
 }

@@ -28,6 +28,8 @@ const (
 	fewBuffers    = 100
 	// plainPage is the most buffers for a page of 100 plainly paid orders.
 	plainPage = 500
+	// busyPage is the most buffers for a page of 20 among 3,000 processing orders.
+	busyPage = 500
 )
 
 // caps are for the calls that stop reading at a limit which the smaller size does not reach. The first match applies.
@@ -94,6 +96,9 @@ func compareSizes(t *testing.T, orders int) {
 			}
 			if strings.HasPrefix(name, "GET /v1/orders") && strings.HasSuffix(name, " of plain") {
 				assert.LessOrEqual(t, after, plainPage, name)
+			}
+			if strings.HasSuffix(name, " of busy") {
+				assert.LessOrEqual(t, after, busyPage, name)
 			}
 		}
 	}

@@ -231,7 +231,11 @@ func (s *shop) grow(orders int, step time.Duration) {
 	s.charge("shop", s.name(), `"provider":"wechat"`)
 	s.charge("small", s.name(), card)
 	s.dispute(s.pay(), "dispute")
+	require.NoError(s.t, apikeys.Store(s.t.Context(), s.conn, "sk_test_busy", "busy", ""))
+	s.charge("busy", s.name(), code)
 	s.exec("UPDATE payments.movements SET due_at = now() + interval '1 day' WHERE due_at IS NOT NULL")
+	s.exec(addOpenCharges)
+	s.exec("SELECT brin_summarize_new_values('payments.movements_created')")
 }
 
 // addDormant gives the merchant "dormant" 2,000 copies of the oldest order of "plain", and nothing since.
@@ -242,6 +246,20 @@ WITH copies AS (
                'movement_id', m.movement_id || n, 'paid_charge_id', m.movement_id || n) AS ids
       FROM (SELECT * FROM payments.movements WHERE merchant = 'plain' ORDER BY created_at LIMIT 1) AS m
       JOIN payments.orders AS o USING (merchant, order_id), generate_series(1, 2000) AS n
+), orders AS (
+    INSERT INTO payments.orders SELECT r.* FROM copies, jsonb_populate_record(o, ids) AS r
+)
+INSERT INTO payments.movements
+SELECT r.* FROM copies, jsonb_populate_record(NULL::payments.movements, to_jsonb(m) || ids) AS r`
+
+// addOpenCharges gives the merchant "busy" 3,000 copies of its only order, which is processing.
+const addOpenCharges = `
+WITH copies AS (
+    SELECT o, m, jsonb_build_object(
+               'order_id', 'b' || n, 'number', 'b' || n, 'created_at', o.created_at - n * interval '1 millisecond',
+               'movement_id', m.movement_id || n, 'open_charge_id', m.movement_id || n) AS ids
+      FROM payments.movements AS m JOIN payments.orders AS o USING (merchant, order_id), generate_series(1, 3000) AS n
+     WHERE merchant = 'busy'
 ), orders AS (
     INSERT INTO payments.orders SELECT r.* FROM copies, jsonb_populate_record(o, ids) AS r
 )
