@@ -90,7 +90,7 @@ func open(ctx context.Context, config *pgxpool.Config, needsWrites bool, stateme
 		return alive(conn.PgConn().Conn()), nil
 	}
 	if needsWrites {
-		hosts.watchForReadOnly(config)
+		hosts.watchForReadOnly(config) //nolint:contextcheck // pgx gives its error hook no context
 	}
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
