@@ -124,7 +124,7 @@ func TestLatePaymentStaysOwedWhenItsRefundGoesToACase(t *testing.T) {
 
 func TestAcceptedRefundOfALatePaymentIsNotOwed(t *testing.T) {
 	t.Parallel()
-	forEachMethod(t, delayedRefundMethods, func(t *testing.T, p *purchase) {
+	forEachMethod(t, delayedRefundMethods, func(_ *testing.T, p *purchase) {
 		p.fail("refund", "pending", 1)
 		p.payAfterRefusal()
 		p.advance(time.Second)
