@@ -4,9 +4,17 @@ import argparse
 import asyncio
 import os
 import sys
+from functools import reduce
+from typing import NoReturn
 
 from ._core.contract import sql
 from ._postgres.database import Database
+from ._postgres.urls import hide_passwords
+
+
+class _Parser(argparse.ArgumentParser):
+    def error(self, message: str) -> NoReturn:
+        super().error(reduce(hide_passwords, sys.argv[1:], message))  # it may quote a misplaced URL
 
 
 def _describe_error(error: Exception) -> str:
@@ -33,7 +41,7 @@ async def _run(database: Database, command: str, role: str | None) -> int:
 
 
 def main() -> None:
-    parser = argparse.ArgumentParser(prog="python -m payonce", description=__doc__)
+    parser = _Parser(prog="python -m payonce", description=__doc__)
     parser.add_argument("command", choices=["sql", "install", "check", "purge"])
     parser.add_argument("--database-url", default=os.environ.get("DATABASE_URL"), help="default: $DATABASE_URL")
     parser.add_argument("--schema", default="guard", help="default: guard")

@@ -111,6 +111,10 @@ class Pg8000Test(AppTest):
             with sessions() as session:
                 yield session
 
+        with self.assertLogs("payonce") as logs:
+            self.start(engine)
+            self.start(engine)
+        self.assertEqual(["pg8000 engine" in line and "TLS" in line for line in logs.output], [True])
         for transaction in (Depends(get_db), sessions.begin):
             self.start(engine)
 

@@ -1,11 +1,14 @@
 """Installing for a role, checking an installation, and purging."""
 
+import asyncio
 import subprocess
 import sys
+from unittest.mock import patch
 
 import payonce
 import psycopg
-from support import URL, AppTest, admin, create_database, create_role, pass_time, with_driver
+from sqlalchemy.engine import make_url
+from support import URL, AppTest, admin, create_database, create_role, pass_time, wait_until, with_driver
 
 
 def run_command(url: str, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -31,6 +34,49 @@ class UpkeepTest(AppTest):
         self.assertEqual([await self.guard.purge(), self.guard.purge_sync()], [1001, 0])
         expire_keys()
         self.assertEqual(run_command(URL, "purge").stdout, "expired keys deleted: 1001\n")
+
+    async def test_purge_is_linear_while_a_snapshot_is_open(self) -> None:
+        def count_reads() -> int:
+            others = "SELECT FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'purge'"
+            wait_until(lambda: not owner.execute(others).rowcount)  # a session reports its statistics when it ends
+            query = "SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname = 'idempotency_keys'"
+            return owner.execute(query).fetchone()[0]
+
+        reads = []
+        with create_database() as url, psycopg.connect(url, autocommit=True) as owner:
+            owner.execute(payonce.sql())
+            owner.execute(f"ALTER DATABASE {owner.info.dbname} SET DateStyle = 'SQL, DMY'")
+            for count, driver in ((3000, "asyncpg"), (30000, "psycopg")):
+                owner.execute("TRUNCATE guard.idempotency_keys")
+                owner.execute("""
+                    INSERT INTO guard.idempotency_keys (scope, key, request_path, request_hash, fence, created_at,
+                        locked_at, lease_until, completed_at, expires_at, response_status)
+                    SELECT 'old', n, 'POST /', sha256(''), 1, t, t, t, t, t + '1 day', 200
+                      FROM generate_series(1, %s) AS n,
+                           LATERAL (SELECT now() - make_interval(days => 9, secs => n)) AS s (t)
+                """, [count])
+                before = count_reads()
+                with psycopg.connect(url) as backup:
+                    backup.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+                    self.start(make_url(with_driver(driver, url)).update_query_dict({"application_name": "purge"}))
+                    # The search for overdue notes reads the keys once more, but uses no index in a small table.
+                    with patch.object(self.guard._database, "_log_overdue"):
+                        self.assertEqual(await self.guard.purge(), count)
+                await self.guard.close()
+                await asyncio.sleep(0)
+                reads.append(count_reads() - before)
+        self.assertTrue(3000 <= reads[0] < reads[1] <= 12 * reads[0], reads)
+
+    async def test_role_that_may_only_call_purge_expired(self) -> None:
+        with create_role() as role:
+            admin.execute(f"REVOKE payonce_app FROM {role}; GRANT USAGE ON SCHEMA guard TO {role}")
+            admin.execute("DELETE FROM guard.idempotency_keys; SELECT guard.once('old', '1')")
+            pass_time("90 days")
+            self.start(make_url(URL).set(username=role, password=role))
+            with self.assertRaises(psycopg.errors.InsufficientPrivilege):
+                await self.guard.purge()
+            admin.execute(f"GRANT EXECUTE ON FUNCTION guard.purge_expired TO {role}")
+            self.assertEqual(await self.guard.purge(), 1)
 
     def test_overdue_notes_are_reported_and_fail_nothing(self) -> None:
         with create_role() as role, create_database() as url, psycopg.connect(url, autocommit=True) as owner:

@@ -3,12 +3,12 @@
 import threading
 from collections.abc import Awaitable, Callable
 
-from .._core.errors import BusyError, get_sqlstate, is_key_locked, is_transient
+from .._core.errors import NO_PRIVILEGE, BusyError, get_sqlstate, is_key_locked, is_transient
 from .._core.threads import sleep, spawn
 from .._postgres.deadline import Deadline
 from .._postgres.statements import Row
 from .key import Key
-from .row import NO_PRIVILEGE, claim_apart
+from .row import claim_apart
 
 _CANCEL_TIMEOUT = 60.0
 # The first pause lets a blocked claim hit its lock timeout. The second is for a claim that the network delivers late.

@@ -101,9 +101,11 @@ class Key:
     async def commit_apart(self, call: Call, deadline: Deadline) -> Row:
         return await self.database.commit(call, deadline, self.role)
 
-    async def try_call(self, name: str, args: Row, timeout: float, is_brief: bool = True) -> None:
+    async def try_call(
+        self, name: str, args: Row, timeout: float, is_brief: bool = True, for_opening: float = 0,
+    ) -> None:
         """Commits a statement on the guard's pool, and only logs a failure. Its arguments follow the scope and key."""
-        call, deadline = (self.statements[name], (self.scope, self.name, *args)), Deadline(timeout)
+        call, deadline = (self.statements[name], (self.scope, self.name, *args)), Deadline(timeout, for_opening)
 
         async def try_once() -> Row:
             # Split a long wait into several tries. Otherwise dead connections could fill the pool for all that time.

@@ -2,14 +2,13 @@
 
 from contextlib import suppress
 
-from .._core.errors import get_sqlstate
+from .._core.errors import NO_PRIVILEGE, get_sqlstate
 from .._core.threads import drive, run_in_thread
-from .._postgres.deadline import Deadline
+from .._postgres.deadline import FINISH_TIMEOUT, Deadline
 from .._postgres.statements import Call, Row
 from .key import Commit, Key, KeyClaim
 from .lease import Lease
 
-NO_PRIVILEGE = "42501"
 _MAX_EXTENSIONS = 30
 _MAX_RENEWALS = 27  # the last one comes after nine leases, and holds the key for the tenth
 
@@ -70,14 +69,17 @@ class RowClaim(KeyClaim):
         key = self._key
         name = "renew" if key.is_transactional else "extend_request"
         lease, timeout = key.options.lease, key.database.claim_timeout
+        for_opening = min(lease / 2, FINISH_TIMEOUT)  # a new connection may have to pass a silent host
         if is_home and key.renew_beside:
             with suppress(Exception):
-                await key.renew_beside((key.statements[name], (*self._holder, lease)), Deadline(timeout), key.role)
+                deadline = Deadline(timeout, for_opening)
+                await key.renew_beside((key.statements[name], (*self._holder, lease)), deadline, key.role)
                 return
+        work = key.try_call(name, (self._fence, lease), timeout, for_opening=for_opening)
         if key.database.supplied and not is_home:  # that pool works only in its own loop, so wait for it
-            await run_in_thread(drive, key.try_call(name, (self._fence, lease), timeout))
+            await run_in_thread(drive, work)
         else:
-            await key.try_call(name, (self._fence, lease), timeout)
+            await work
 
     def stop_renewing(self) -> None:
         if self._lease:

@@ -7,6 +7,7 @@ from typing import Any
 from .contract import CONTRACT
 
 log = logging.getLogger("payonce")
+NO_PRIVILEGE = "42501"
 
 
 class UnconfirmedError(Exception):

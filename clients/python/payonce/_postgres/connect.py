@@ -1,15 +1,17 @@
 """Opens the guard's own connections, in autocommit mode. Behind a pooler such as PgBouncer, prepared statements are turned off."""
 
+import os
 import re
-from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from importlib import import_module
 from importlib.util import find_spec
 from typing import Any
-from urllib.parse import quote, unquote, urlencode
+from urllib.parse import quote, urlencode
 
 from .._core.threads import is_in_loop
 from .drivers import Asyncpg, Connect, Link, Psycopg, Psycopg2
+from .urls import clean_error, read_options, split_hosts, translate_url
 
 # A SQLAlchemy URL may contain these driver options. They are removed from the URL, because PostgreSQL would reject them as
 # unknown settings.
@@ -17,7 +19,7 @@ _CLIENT_OPTIONS = (
     "async_fallback", "command_timeout", "max_cacheable_statement_size", "max_cached_statement_lifetime", "prepare_threshold",
     "prepared_statement_cache_size", "statement_cache_size", "timeout",
 )
-_SSL_MODES = {"true": "require", "1": "require", "on": "require", "false": "disable", "0": "disable", "off": "disable"}
+_HOST_TIMEOUT = 2  # the shortest connect_timeout that libpq allows
 
 
 @dataclass(frozen=True)
@@ -31,7 +33,7 @@ class Connector:
 
 def build_connector(url: str) -> Connector:
     """Returns a Connector for a URL, which may be in SQLAlchemy's format."""
-    driver, url = _choose_driver(url)
+    driver = _choose_driver(url)
     return Connector(lambda: _connect(driver, url), driver == "psycopg")
 
 
@@ -47,21 +49,41 @@ async def connect_with(parameters: dict[str, Any], prepares: bool = True) -> Lin
     url = "postgresql://?" + urlencode({name: value for name, value in parameters.items() if value not in (None, "")}, quote_via=quote)
     if find_spec("psycopg"):
         return await _connect("psycopg", url, prepares)
-    return await (_connect(*_choose_driver(url)) if is_in_loop() else _connect("psycopg2", url))
+    return await _connect(_choose_driver(url) if is_in_loop() else "psycopg2", url)
 
 
 async def _connect(driver: str, url: str, prepares: bool = True) -> Link:
+    """Gives each of several hosts a short time. If none connects, the driver gets the whole URL, with its own limits.
+
+    Left to themselves, asyncpg and older versions of psycopg never pass a silent host, and the others take minutes.
+    """
+    timeout = read_options(url).get("connect_timeout", os.environ.get("PGCONNECT_TIMEOUT", ""))
+    seconds = int(timeout) if timeout.isdecimal() else _HOST_TIMEOUT
+    own_url = translate_url(url, (*_CLIENT_OPTIONS, "connect_timeout") if driver == "asyncpg" else _CLIENT_OPTIONS)
+    limit = {"timeout" if driver == "asyncpg" else "connect_timeout": seconds}
+    for host_url in split_hosts(own_url) if seconds else ():
+        with suppress(Exception):
+            return await _open(driver, host_url, prepares, limit)
+    try:
+        return await _open(driver, own_url, prepares, {})
+    except Exception as error:
+        clean_error(error, url)
+        raise
+
+
+async def _open(driver: str, url: str, prepares: bool, options: dict[str, int]) -> Link:
     module = import_module(driver)
     if driver == "asyncpg":
-        if await check_direct(link := Asyncpg(await module.connect(url))):
+        if await check_direct(link := Asyncpg(await module.connect(url, **options))):
             return link
         link.close()  # behind a pooler, reconnect: the statement cache cannot be turned off on an open connection
-        return Asyncpg(await module.connect(url, statement_cache_size=0), prepares=False)
+        return Asyncpg(await module.connect(url, statement_cache_size=0, **options), prepares=False)
     if driver == "psycopg2":
-        raw = module.connect(url)
+        raw = module.connect(url, **options)
         raw.autocommit = True
         return Psycopg2(raw)
-    opened = Psycopg(await module.AsyncConnection.connect(url, autocommit=True) if is_in_loop() else module.connect(url, autocommit=True))
+    raw = (module.AsyncConnection if is_in_loop() else module).connect(url, autocommit=True, **options)
+    opened = Psycopg(await raw if is_in_loop() else raw)
     if not (prepares and await check_direct(opened)):
         opened.raw.prepare_threshold = None
     return opened
@@ -76,27 +98,12 @@ async def check_direct(link: Link) -> bool:
         raise
 
 
-def _choose_driver(url: str) -> tuple[str, str]:
-    """Returns the name of the driver to use, and the URL in that driver's format."""
+def _choose_driver(url: str) -> str:
     # Do not change this order. With transaction=True, claim.tx is the chosen driver's connection, and handlers depend on its API.
     if find_spec("psycopg_pool") and not re.match(r"\w+\+asyncpg:", url):
-        return "psycopg", _translate_url(url, _CLIENT_OPTIONS)
+        return "psycopg"
     if find_spec("asyncpg"):
-        return "asyncpg", _translate_url(url, (*_CLIENT_OPTIONS, "connect_timeout"))
+        return "asyncpg"
     if find_spec("psycopg"):
-        return "psycopg", _translate_url(url, _CLIENT_OPTIONS)
+        return "psycopg"
     raise ImportError("no database driver: install psycopg or asyncpg")
-
-
-def _translate_url(url: str, dropped: Sequence[str]) -> str:
-    if not re.match(r"[\w+]+://", url):  # libpq's keyword form
-        return url
-    address, _, query = re.sub(r"^(\w+)\+\w+://", r"\1://", url).partition("?")
-    kept = []
-    for parameter in filter(None, query.split("&")):
-        name, _, value = parameter.partition("=")
-        if name == "ssl":
-            kept.append("sslmode=" + _SSL_MODES.get(value.lower(), value))
-        elif unquote(name) not in dropped:
-            kept.append(parameter)
-    return "?".join(filter(None, (address, "&".join(kept))))

@@ -11,13 +11,22 @@ from typing import Any
 from weakref import WeakSet
 
 from .._core.contract import CONTRACT, get_statements, sql
-from .._core.errors import SetupError, is_sql_missing, is_transient, log, require_postgresql
+from .._core.errors import (
+    NO_PRIVILEGE,
+    SetupError,
+    get_sqlstate,
+    is_sql_missing,
+    is_transient,
+    log,
+    require_postgresql,
+)
 from .._core.threads import T, Work, find_loop, get_background_loop, is_in_loop
 from .connect import Connector, build_connector
 from .deadline import CLAIM_TIMEOUT, FINISH_TIMEOUT, Deadline
 from .drivers import Link
 from .pool import LoopPool, Pool, SuppliedPool, ThreadPool
 from .statements import Call, Row, fetch
+from .urls import write_url
 
 _PURGE_TIMEOUT = 60.0
 
@@ -43,7 +52,7 @@ class Database:
         self._siblings: WeakSet[Database] = WeakSet()
         self._diagnosis: tuple[float, SetupError | None] = (float("-inf"), None)
         if hasattr(source, "render_as_string"):  # SQLAlchemy's URL
-            source = source.render_as_string(hide_password=False)
+            source = write_url(source)
         if isinstance(source, Connector):
             self._connector = source
         elif isinstance(source, str) and source:
@@ -207,10 +216,19 @@ class Database:
 
     async def purge(self) -> int:
         """Deletes expired keys, in batches that commit one by one, and returns their number."""
-        total, call = 0, (self.statements["purge"], ())
+        total, whole = 0, (self.statements["purge"], ())
+        call: Call = (self.statements["purge_batch"], ("-infinity",))
         while True:
             deadline = Deadline(_PURGE_TIMEOUT)
-            [deleted] = await deadline.repeat(partial(self.commit, call, deadline), tries=2)
+            try:
+                deleted, *last = await deadline.repeat(partial(self.commit, call, deadline), tries=2)
+            except Exception as error:
+                if get_sqlstate(error) != NO_PRIVILEGE or call is whole:
+                    raise
+                call = whole  # a role may have been granted only purge_expired
+                continue
+            if any(last):  # resume there, because deleted keys stay in the index while a backup holds a snapshot
+                call = (call[0], tuple(last))
             if not deleted:
                 await self._log_overdue()
                 return total

@@ -16,8 +16,10 @@ GRACE = 1.0
 
 
 class Deadline:
-    def __init__(self, seconds: float) -> None:
+    def __init__(self, seconds: float, for_opening: float = 0) -> None:
         self.seconds, self._end = seconds, monotonic() + seconds
+        self.for_opening = for_opening
+        """If this is longer than `seconds`, opening a connection may take that long, and does not count."""
         self.sent = 0
         """Counts the tries that may have reached PostgreSQL."""
 

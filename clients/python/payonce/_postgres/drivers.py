@@ -19,6 +19,7 @@ from .wire import Wire, open_wire
 
 DRIVERS = ("psycopg", "psycopg2", "asyncpg")
 _IDLE, _IN_TRANSACTION = 0, 2  # libpq's transaction status
+_READ_ONLY_TRANSACTION = "25006"
 
 
 class Link(ABC):
@@ -28,6 +29,10 @@ class Link(ABC):
         self.raw, self.is_blocking = raw, is_blocking
         self.is_broken = False
         """True if a call was interrupted or the connection failed. The connection's owner must then discard it."""
+        self.was_read_only = False
+        """True if PostgreSQL has refused a call as read-only. A pool of the guard then looks for another host."""
+        self.copy_error: Exception | None = None
+        """If this is an engine's own kind of connection, the reason why the guard could not open its usual kind."""
         self.role: str | None = None
         """The role to set in each transaction, because a pooler would lose a session-level SET ROLE."""
         self.idle_since = 0.0
@@ -132,6 +137,7 @@ class Link(ABC):
                 row = await self.limit(work, deadline)
         except BaseException as error:
             self.is_broken |= not get_sqlstate(error)
+            self.was_read_only |= get_sqlstate(error) == _READ_ONLY_TRANSACTION
             raise
         if warnings:
             deadline.set_remaining(0)

@@ -2,20 +2,21 @@
 
 import functools
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from typing import Any
 
 from sqlalchemy import event, util
 from sqlalchemy.pool import QueuePool
 
-from .._core.errors import BusyError
+from .._core.errors import BusyError, log
 from .._core.private import create_engine_connection, is_from_psycopg_pool, require_members
-from .._core.threads import T, Work, drive, run_in_loop, run_in_thread
+from .._core.threads import T, Work, drive, is_in_loop, run_in_loop, run_in_thread, start_thread
 from .connect import Connector, build_connector, check_direct, connect_with, read_parameters
 from .database import Database
 from .deadline import Deadline
 from .drivers import DRIVERS, Asyncpg, Link, open_link
 from .statements import Call, Row
+from .urls import write_url
 
 
 async def run_sync(is_async: bool, work: Callable[[], T]) -> T:
@@ -103,7 +104,18 @@ def build_engine_connector(engine: Any) -> Connector:
     require_members("engine")
     if engine.dialect.driver in DRIVERS:
         return Connector(functools.partial(_connect_like, engine), not engine.dialect.is_async)
-    return build_connector(engine.url.render_as_string(hide_password=False))
+    return _build_url_connector(engine)
+
+
+def _build_url_connector(engine: Any) -> Connector:
+    if not vars(engine.dialect).get("_payonce_has_warned"):
+        engine.dialect._payonce_has_warned = True
+        log.warning(
+            "the guard cannot copy the connections of this %s engine, so it uses only the engine's URL, without the TLS"
+            " settings, connect_args, creator or hooks; give Guard a URL with sslmode=verify-full and sslrootcert",
+            engine.dialect.driver,
+        )
+    return build_connector(write_url(engine.url))
 
 
 def watch_outer_pool(engine: Any) -> None:
@@ -133,8 +145,42 @@ async def _connect_like(engine: Any) -> Link:
         return link
     try:
         if raw is None:
-            return await build_connector(engine.url.render_as_string(hide_password=False)).connect()
-        parameters = read_parameters(raw)
+            return await _build_url_connector(engine).connect()
+        parameters, is_lent = read_parameters(raw), is_from_psycopg_pool(raw)
     finally:
         await run_sync(dialect.is_async, adapter.close)
-    return await connect_with(parameters, getattr(raw, "prepare_threshold", 0) is not None)
+    try:
+        return await connect_with(parameters, getattr(raw, "prepare_threshold", 0) is not None)
+    except Exception as error:
+        if is_lent:  # keeping such a connection would shrink the application's pool
+            raise
+        kept = await _open_engine_link(engine)
+        kept.copy_error = error
+        return kept
+
+
+async def _open_engine_link(engine: Any) -> Link:
+    """Keeps a connection of the engine's own driver, for when its parameters do not open another one.
+
+    They may name a socket that serves one connection, or have options that asyncpg does not know.
+    """
+
+    def connect() -> Any:
+        adapter = create_engine_connection(engine)
+        try:
+            adapter.commit()  # the engine's creator may have run statements
+            adapter.autocommit = True
+        except BaseException:
+            adapter.close()
+            raise
+        return adapter.driver_connection if engine.dialect.is_async else adapter
+
+    def close_when_free() -> None:
+        with getattr(raw, "lock", nullcontext()):  # psycopg2 takes its lock itself
+            raw.close()
+
+    link = open_link(raw := await run_sync(engine.dialect.is_async, connect))
+    assert link
+    if link.is_blocking and is_in_loop():  # after a cancellation, a worker thread may still be using the connection
+        vars(link)["close"] = lambda: start_thread(close_when_free)
+    return link

@@ -5,45 +5,28 @@ they hand out their stale connections one by one. They also report a full pool a
 """
 
 import asyncio
-import contextvars
 import inspect
 import threading
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Callable
-from concurrent import futures
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager, suppress
 from time import monotonic
 from typing import Any
 
 from .._core.errors import BusyError
 from .._core.private import bind_asyncpg_pool, require_members
-from .._core.threads import drive, is_in_loop, spawn, start_thread
+from .._core.threads import spawn
 from .deadline import Deadline
 from .drivers import Asyncpg, Connect, Link, Psycopg
+from .opening import Attempt, abandon, open_within, pass_on, start_connecting
 from .statements import Call, Row
 
 POOL_TIMEOUT = 10.0
 MAX_IDLE = 300.0  # close connections that are idle this long, because firewalls drop them silently
-
-
-async def open_within(connect: Connect, deadline: Deadline) -> Link:
-    """Connects, and gives up at the deadline. A blocking connect cannot be interrupted, so it gets another thread."""
-    if is_in_loop():
-        return await deadline.limit(connect())
-    opened: futures.Future[Link] = futures.Future()
-
-    async def run() -> None:
-        try:
-            opened.set_result(await connect())
-        except Exception as error:
-            opened.set_exception(error)
-
-    start_thread(contextvars.copy_context().run, drive, run())
-    if futures.wait([opened], deadline.get_remaining()).done:
-        return opened.result()
-    opened.add_done_callback(lambda _: opened.exception() or opened.result().close())
-    raise deadline.build_error()
+LATE_TIMEOUT = 15.0  # how long an attempt to connect may go on when no call waits for it
+PROBE_INTERVAL = 0.5  # the shortest time between two looks for a host that takes writes
+_READ_ONLY = "SELECT pg_catalog.current_setting('transaction_read_only')::bool"
 
 
 @asynccontextmanager
@@ -77,11 +60,15 @@ class Pool(ABC):
     """A connection pool. It hands out the most recently used connection first, because that one's caches are warm."""
 
     _slots: asyncio.Semaphore | threading.Semaphore
+    _probe: Attempt
 
     def __init__(self, connect: Connect, size: int) -> None:
         self._connect, self._size = connect, size
         self._idle: deque[Link] = deque()
-        self._returned_at = float("-inf")
+        self._lent: set[Link] = set()
+        self._late: set[Attempt] = set()
+        self._probing = threading.Lock()
+        self._returned_at = self._probed_at = float("-inf")
         self._closed = False
 
     @abstractmethod
@@ -105,23 +92,82 @@ class Pool(ABC):
         await self._reserve(POOL_TIMEOUT if serves_handlers else min(deadline.seconds, POOL_TIMEOUT))
         deadline.set_remaining(remaining)
         try:
-            with suppress(IndexError):  # other threads may empty the deque at any time
-                while self._idle[0].idle_since < monotonic() - MAX_IDLE:
-                    self._idle.popleft().close()
-                return self._idle.pop()
-            return await open_within(self._connect, deadline)
+            link = self._take_idle() or await open_within(self._connect, deadline, self._take_idle, self._keep_trying)
         except BaseException:
             self._slots.release()
             raise
+        self._lent.add(link)
+        return link
+
+    def _take_idle(self) -> Link | None:
+        try:
+            while self._idle[0].idle_since < monotonic() - MAX_IDLE:
+                self._idle.popleft().close()
+            return self._idle.pop()
+        except IndexError:  # other threads may empty the deque at any time
+            return None
+
+    def _keep_trying(self, attempt: Attempt) -> None:
+        """Lets an attempt to connect finish for a later call, which would otherwise begin at the same silent host."""
+        if isinstance(attempt, asyncio.Future):
+            timer = attempt.get_loop().call_later(LATE_TIMEOUT, attempt.cancel)
+            attempt.add_done_callback(lambda _: timer.cancel())
+            if self._closed or len(self._late) >= self._size:
+                return abandon(attempt)
+            self._late.add(attempt)
+            attempt.add_done_callback(self._late.discard)
+        return pass_on(attempt, self._keep)
+
+    def _keep(self, link: Link) -> None:
+        if len(self._idle) + len(self._lent) >= self._size:
+            return link.close()
+        link.idle_since = monotonic()
+        self._idle.append(link)
+        if self._closed:  # checked last, because another thread may be closing the pool
+            self.close_idle()
+        return None
 
     def put(self, link: Link) -> None:
-        if not (self._closed or link.is_broken) and link.is_idle():
-            self._returned_at = link.idle_since = monotonic()
-            self._idle.append(link)
-        else:
+        is_current = link in self._lent
+        self._lent.discard(link)
+        if link.is_broken or not link.is_idle():
             link.close()
             self.close_idle()  # the idle connections are probably broken too
+        else:
+            self._returned_at, was_read_only, link.was_read_only = monotonic(), link.was_read_only, False
+            if not is_current:
+                link.close()
+            else:
+                self._keep(link)
+                if was_read_only:
+                    self._look_for_writes()
         self._slots.release()
+
+    def _look_for_writes(self) -> None:
+        """Replaces all connections if a new one reaches a host that takes writes. Until then, they serve replays."""
+        if self._closed or monotonic() < self._probed_at + PROBE_INTERVAL or not self._probing.acquire(blocking=False):
+            return
+
+        async def probe() -> Link:
+            deadline = Deadline(LATE_TIMEOUT)
+            link = await open_within(self._connect, deadline)
+            try:
+                if (await link.limit(link.fetch((_READ_ONLY, ())), deadline))[0]:
+                    raise ConnectionError("no host takes writes")
+            except BaseException:
+                link.close()
+                raise
+            self._lent.clear()  # put then closes them
+            self.close_idle()
+            return link
+
+        self._probed_at = monotonic()
+        try:
+            self._probe = start_connecting(probe)
+        except RuntimeError:  # no thread can start now
+            return self._probing.release()
+        self._probe.add_done_callback(lambda _: self._probing.release())
+        return pass_on(self._probe, self._keep)
 
     async def commit(self, call: Call, deadline: Deadline, role: str | None, is_brief: bool = False) -> Row:
         link = await self.take(deadline)
@@ -129,6 +175,7 @@ class Pool(ABC):
             return await link.commit(call, deadline, role)
         finally:
             if is_brief and not (link.idle_since or link.is_broken):
+                self._lent.discard(link)
                 link.close()
                 self._returned_at = monotonic()
                 self._slots.release()
@@ -138,6 +185,8 @@ class Pool(ABC):
     def close(self) -> None:
         self._closed = True
         self.close_idle()
+        for attempt in list(self._late):
+            attempt.cancel()
 
     def close_idle(self) -> None:
         with suppress(IndexError):

@@ -8,7 +8,7 @@ from .._core.private import open_asyncpg_twin
 from .connect import connect_with, read_parameters
 from .deadline import Deadline
 from .drivers import Asyncpg
-from .pool import open_within
+from .opening import open_within
 from .statements import Call, Row
 
 Spare = Callable[[Call, Deadline, str | None], Awaitable[Row]]

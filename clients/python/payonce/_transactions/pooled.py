@@ -7,9 +7,10 @@ from .._claims.key import Key
 from .._claims.row import claim_here
 from .._claims.transaction import Ending, Transaction
 from .._core.private import mark_asyncpg_transaction, require_members
+from .._core.threads import is_in_loop
 from .._postgres.database import Database
 from .._postgres.deadline import Deadline
-from .._postgres.drivers import Asyncpg, Link
+from .._postgres.drivers import Asyncpg, Link, Psycopg
 from .._postgres.statements import SEAL, UNSEAL, Call, Row
 from .loan import Opening, lend, recall
 
@@ -29,8 +30,12 @@ class PooledTransaction(Transaction):
         return self._claim._took_tx
 
     async def _take(self, deadline: Deadline) -> Link:
-        self._link = self._link or await self._pool.take(deadline, serves_handlers=True)
-        return self._link
+        link = self._link = self._link or await self._pool.take(deadline, serves_handlers=True)
+        if link.copy_error and not (isinstance(link, Psycopg) and link.is_blocking != is_in_loop()):
+            link.is_broken = True  # the handler expects another API of claim.tx
+            self._put_back()
+            raise link.copy_error
+        return link
 
     def _put_back(self) -> None:
         if link := self._link:

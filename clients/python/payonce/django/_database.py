@@ -94,6 +94,8 @@ class DjangoDatabase(Database):
         database = connections.create_connection(self._using)
         require_postgresql(database.vendor)
         options = {name: value for name, value in database.settings_dict["OPTIONS"].items() if name != "pool"}
+        if "," in str(database.settings_dict["HOST"] or options.get("host")):
+            min_timeout = 0  # the limit applies to each host, so a long one would keep the guard at a silent first host
         options.setdefault("connect_timeout", math.ceil(max(self.claim_timeout, min_timeout)))
         database.settings_dict = {**database.settings_dict, "OPTIONS": options, "AUTOCOMMIT": True}
         return database
