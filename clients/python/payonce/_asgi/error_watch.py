@@ -1,15 +1,26 @@
-"""Records the response to an unhandled exception. Starlette builds that response outside all middleware, including the guard's."""
+"""Watches a response outside all middleware.
+
+Only there can the guard record Starlette's response to an unhandled exception, and see what a client gets after
+middleware has tried to commit.
+"""
 
 from starlette.applications import Starlette
 from starlette.middleware import Middleware
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from .._core.http import SAFE_METHODS
+from .._transactions.writes import request_sessions
 from .exchange import Exchange
+from .postponed import PostponedResponse
 
 
 class ErrorWatch:
     """Intercepts one request's response after it has passed all middleware, including Starlette's error handling."""
+
+    status = 0
+    """The status that the client gets, once its response has started."""
+    postponed: PostponedResponse | None = None
+    is_over = False
 
     def __init__(self, send: Send) -> None:
         self.is_watching = True
@@ -22,7 +33,15 @@ class ErrorWatch:
             await self.exchanges[0].hold(message, self._send, respond_at_once=True)
         else:
             self.is_watching = False  # the client's response has started
+            if "status" in message:
+                self.status = message["status"]
+                if self.postponed and not await self.postponed.precede(message, self._send):
+                    self._send = _discard
             await self._send(message)
+
+
+async def _discard(message: Message) -> None:
+    pass
 
 
 class _WatchedStack:
@@ -33,10 +52,15 @@ class _WatchedStack:
         if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
             return await self.app(scope, receive, send)
         watch = scope["payonce.errors"] = ErrorWatch(send)
+        token = request_sessions.set({}) if scope.setdefault("payonce.outermost", watch) is watch else None
         try:
             return await self.app(scope, receive, watch.send)
         finally:
-            watch.is_watching = False
+            watch.is_watching, watch.is_over = False, True
+            if token:
+                request_sessions.reset(token)
+            if watch.postponed:
+                await watch.postponed.settle()
             for exchange in watch.exchanges:
                 await exchange.give_up()
 

@@ -4,7 +4,7 @@ import asyncio
 import inspect
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from functools import partial
 from typing import Any
 from urllib.parse import quote
@@ -15,6 +15,7 @@ from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from .._claims.attempt import Attempt
+from .._claims.decorators import name_handler
 from .._claims.options import Options
 from .._claims.transaction import Transaction
 from .._core import http, switch
@@ -25,12 +26,19 @@ from .._core.notes import write_route_note
 from .._core.scope import check_scope, list_parts, report_option_errors
 from .._core.threads import Work, drive, is_in_loop, run_in_loop, shield, watch_task
 from .._core.wait import count_pool_share, count_share
+from .._transactions import writes
+from .postponed import PostponedResponse
 from .routes import count_threads, has_yield
 from .tasks import PostponedTasks
 
 
 class Exchange:
     """One request and its response. ASGI messages pass through unchanged until begin claims a key."""
+
+    advice = "commit before the handler returns, or pass transaction=payonce.join(...)"
+    """What to do if the response is stored before middleware commits."""
+    _writes: writes.Writes | None = None  # only for a claimed key without a transaction
+    _postponed: PostponedResponse | None = None
 
     def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int, engine: object = None) -> None:
         self.attempt: Attempt | None = None
@@ -100,6 +108,8 @@ class Exchange:
         if refusal := await options.waiters.repeat(begin_once, options.wait, count_places, self._pause, key=turn):
             return self._give_answer(refusal)
         request.scope["idempotency_claim"] = attempt.claim
+        if attempt.key and not transaction and writes.is_listening:
+            self._writes = writes.Writes()
         if is_held:  # extensions such as pathsend would bypass the stored body
             extensions = request.scope.get("extensions") or {}
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
@@ -216,15 +226,21 @@ class Exchange:
         try:
             await self._serve(app, can_respond_early, gate)
         except Exception:
-            if self.tasks and self._has_sent_response:  # a dependency failed to close, but the handler's work has committed
-                await self.tasks.run()
+            # A dependency failed to close, but the handler's work has committed.
+            if self.tasks and self._has_sent_response and not (self._postponed and self._postponed.has_failed()):
+                await self._run_tasks(self.tasks)
             raise
         else:
             if self.tasks:
-                await self.tasks.run()
+                await self._run_tasks(self.tasks)
         finally:
             if self.tasks:
                 self.tasks.close_uploads()
+
+    async def _run_tasks(self, tasks: PostponedTasks) -> None:
+        if self._postponed:  # do not wait for a commit: the middleware may be waiting for these tasks
+            await self._postponed.settle_if_kept()
+        await tasks.run()
 
     async def _serve(self, app: ASGIApp, can_respond_early: Callable[[], bool], gate: asyncio.Semaphore | None) -> None:
         """Runs the app. The response is normally held back until the app returns, because a dependency or middleware may still commit."""
@@ -232,14 +248,18 @@ class Exchange:
         async def send(message: Message) -> None:
             if self._answer:
                 self._held.append(message)
+            elif self.attempt:
+                await self.hold(message, self._send, self.responds_early or can_respond_early())
             else:
-                await self.hold(message, self._send, bool(self.attempt) and (self.responds_early or can_respond_early()))
+                await self._send(message)
 
         is_watched = False
         try:
             if gate:
                 await self.receive_body(self._limit)  # read the body first, so that a slow client does not hold the semaphore
-            async with gate or nullcontext():
+                async with gate:
+                    await app(self._scope, self._deliver, send)
+            else:
                 await app(self._scope, self._deliver, send)
             if self._has_response() and not self._answer:
                 await self._respond(self._send)
@@ -291,6 +311,8 @@ class Exchange:
         self._has_given_up = True
         if self.attempt:
             self.attempt.leave_handler(raised=True)
+            if self._writes:
+                self._writes.leave_handler()
             await self._finish(None)
 
     async def _record(self) -> Message:
@@ -319,11 +341,44 @@ class Exchange:
                 return await attempt.finish(response)
         return None
 
+    def _postpone(self, attempt: Attempt, written: writes.Writes, response: http.Response) -> bool:
+        """Takes over the attempt if middleware has yet to commit all of the handler's writes."""
+        is_open = written.leave_handler()
+        is_settled = not written.has_written or (written.has_committed and not is_open)
+        if is_settled or attempt.raised or response.status >= 400:
+            return False
+        endpoint, advice = self._scope.get("endpoint"), self.advice
+
+        def warn() -> None:
+            attempt.warn_about_late_commit(advice, name_handler(endpoint) if endpoint else "")
+
+        async def finish(is_lost: bool) -> Response | None:
+            written.on_late_commit = bool if is_lost else warn
+            if written.has_tried_commit and not (is_lost or written.has_committed):
+                warn()  # the commit has failed, but the client gets a success
+            if not (other := await attempt.finish(response, is_lost)):
+                return None
+            if self.tasks:
+                self.tasks.discard()
+            return _to_starlette(self._present(other))
+
+        watch = self._scope.get("payonce.outermost") if self in self._scope.get("payonce", {}).values() else None
+        can_wait = watch and not (watch.is_over or watch.postponed or written.has_committed)
+        # If the client has had an error and the writes are gone, a timeout has rolled them back under the handler.
+        if not (watch and can_wait and (watch.status >= 400 if watch.status else is_open)):
+            written.on_late_commit = warn
+            return False
+        self.attempt, self._held = None, []
+        written.on_late_commit = lambda: warn() if written.has_committed else None  # for a second session
+        self._postponed = watch.postponed = PostponedResponse(written, response.status, finish)
+        return True
+
     async def _respond(self, send: Send) -> None:
         start, body = self._held[0], b"".join([part.get("body", b"") for part in self._held])
         start["headers"] = list(start.get("headers", ()))
-        headers = _decode_headers(start["headers"])
-        if other := await self._finish(http.Response(int(start["status"]), headers, body)):
+        response = http.Response(int(start["status"]), _decode_headers(start["headers"]), body)
+        is_postponed = self.attempt and self._writes and self._postpone(self.attempt, self._writes, response)
+        if not is_postponed and (other := await self._finish(response)):
             if self.tasks:
                 self.tasks.discard()
             await _to_starlette(self._present(other))(self._scope, self._receive, send)

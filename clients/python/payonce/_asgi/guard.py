@@ -22,6 +22,7 @@ from .._core.scope import list_parts, require_scope
 from .._jobs import guard as jobs
 from .._postgres.deadline import CLAIM_TIMEOUT
 from .._postgres.statements import to_seconds
+from .._transactions import writes
 from .._transactions.choice import load_session_transaction
 from .endpoint import Endpoint, joins_session, unwrap_alias
 from .error_watch import watch_errors
@@ -46,9 +47,10 @@ class Guard(jobs.Guard):
         self._threaded_endpoints: list[Handler] = []
 
     def attach(self, app: Starlette) -> None:
-        """Prepares an app for guarded routes. The order of its other middleware does not matter."""
+        """Prepares an app for guarded routes. It may be called before or after adding other middleware."""
 
         def wrap(app: ASGIApp) -> ASGIApp:
+            writes.listen()  # SQLAlchemy may have been imported since attach
             threaded = []
             for documented in (owner, *(getattr(route, "app", None) for route in list_routes(router))):
                 _describe_in_openapi(documented)
@@ -63,6 +65,7 @@ class Guard(jobs.Guard):
             return functools.partial(self._serve, app, threaded)
 
         require_members("starlette")
+        writes.listen()
         owner, router = app, app.router
         app.user_middleware.append(Middleware(wrap))
         watch_errors(app)

@@ -13,6 +13,7 @@ from .._core.errors import log
 from .._core.http import SAFE_METHODS
 from .._core.private import require_members
 from .._postgres.database import Database
+from .._transactions import writes
 from .exchange import Exchange, call_with_request
 from .guard import call_before
 from .routes import has_yield
@@ -39,6 +40,7 @@ class IdempotencyGuard:
             html_refusals=html_refusals,
         )
         self._warned = False
+        writes.listen()
 
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         if scope["type"] == "lifespan":
@@ -53,8 +55,13 @@ class IdempotencyGuard:
                 log.warning("a request without a scope is not guarded; payonce.Guard rejects such requests")
             return await self.app(scope, receive, send)
         exchange = Exchange(scope, receive, send, self._options.limit)
-        refusal = await exchange.begin(self._options, request, [owner])
-        return await exchange.run(refusal or self.app, lambda: not self._may_commit_later(scope))
+        exchange.advice = "add IdempotencyGuard after the middleware that commits, so that the guard wraps it"
+        token = writes.request_sessions.set({})
+        try:
+            refusal = await exchange.begin(self._options, request, [owner])
+            return await exchange.run(refusal or self.app, lambda: not self._may_commit_later(scope))
+        finally:
+            writes.request_sessions.reset(token)
 
     async def _close(self) -> None:
         self._options.database.close()

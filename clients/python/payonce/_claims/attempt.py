@@ -143,12 +143,22 @@ class Attempt:
             except Exception as error:
                 log.warning("could not roll back the handler's transaction: %s", error)
 
-    async def finish(self, response: Response | None) -> Response | None:
+    def warn_about_late_commit(self, advice: str, handler_name: str = "") -> None:
+        name = self._handler_name or handler_name or "a handler"
+        if (topic := "late commit of " + name) not in self._options.reported:
+            self._options.reported.add(topic)
+            message = "the response of %s is stored before its transaction commits, so a retry may report lost rows; %s"
+            log.warning(message, name, advice)
+
+    async def finish(self, response: Response | None, has_lost_writes: bool = False) -> Response | None:
         """Records the framework's response, if there is one. Returns a different response if that must be sent instead."""
         result = self._classify(response)
         response = response or _ERROR
         if self.raised and self._looks_successful(response, result):
             log.warning("a handler raised, but its response looks like a success; the guard treats it as a 500 and rolls back")
+            response, result = _ERROR, "by_status"
+        if has_lost_writes and _is_success(response, result):
+            log.error("middleware did not commit the writes of %s; the guard treats that as a 500", self._handler_name)
             response, result = _ERROR, "by_status"
         try:
             if self.transaction and self.is_open and _is_success(response, result) and not self.claim._lost:

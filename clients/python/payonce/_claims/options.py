@@ -31,7 +31,7 @@ class Options:
     wait: float = 0
     waiters: Waiters = field(default_factory=Waiters)
     reported: set[str] = field(default_factory=set)
-    """The names of the handlers for which the warning about an unused transaction has been logged."""
+    """The warnings that were logged once for a handler. The one about an unused transaction has only its name."""
 
     def __post_init__(self) -> None:
         if not (0 < self.lease <= 86400 and self.lease <= self.ttl <= 3650 * 86400):

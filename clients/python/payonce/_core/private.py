@@ -120,6 +120,11 @@ def get_session_connections(session: Any) -> dict[Any, Any]:
     return root._connections if root else {}
 
 
+def is_flushing(session: Any) -> bool:
+    """Reports whether a SQLAlchemy session is flushing, from its private _flushing. No event ends a failed flush."""
+    return bool(getattr(session, "_flushing", False))
+
+
 def wrap_checkout(transaction: Any, wrapper: Callable[[Callable[[], Any]], Any] | None) -> None:
     """Passes a SQLAlchemy session transaction's private _connection_for_bind through wrapper. None removes the wrapper.
 

@@ -22,6 +22,7 @@ from .._core.wait import count_pool_share
 from .._postgres.drivers import Link, Psycopg
 from .._postgres.engine import commit_on, find_link, run_sync, wait
 from .._postgres.statements import SEAL, Call, Row, fetch_sync, refuse_transaction_end, unwrap_session
+from . import writes
 from .binds import borrow_connection, find_connection, has_plain_bind, is_nested, protect_outer_transaction, use_engine
 from .checkout import Checkout
 from .commits import CommitWatch
@@ -289,8 +290,9 @@ class SessionTransaction(Transaction, Watcher):
         session, connections = self._session, list(self._open)
         if len(connections) != 1 or session.in_nested_transaction() or self._list_pending():
             return False
-        listeners = len(session.dispatch.before_commit) + len(connections[0].dispatch.commit)  # two of them are the guard's
-        return listeners == 2 and getattr(session.commit, "__func__", None) is Session.commit
+        listeners = len(session.dispatch.before_commit) + len(connections[0].dispatch.commit)
+        own_listeners = 2 + writes.is_listening
+        return listeners == own_listeners and getattr(session.commit, "__func__", None) is Session.commit
 
     def _note_commit(self) -> None:
         self._is_committed = True

@@ -124,7 +124,10 @@ async def _outlast_client(get_response: Callable[[HttpRequest], Any], request: H
 
 
 class Middleware:
-    """Stores a guarded view's response after rendering and error handling. It goes last in MIDDLEWARE."""
+    """Stores a guarded view's response after rendering and error handling.
+
+    It goes last in MIDDLEWARE, except that middleware which opens a transaction must follow it.
+    """
 
     sync_capable = async_capable = True
 
@@ -215,7 +218,15 @@ def _finish(exchange: Exchange, request: HttpRequest, response: HttpResponseBase
             response = convert_response(exchange.guard._present(other, request), exchange.request)
         if attempt.transaction:
             _restore_session(request, exchange.session_key)
+        elif attempt.key and any(map(_is_left_to_middleware, exchange.outer_transactions)):
+            attempt.warn_about_late_commit('put "payonce.django.Middleware" before the middleware that opens it')
     return response
+
+
+def _is_left_to_middleware(alias: str) -> bool:
+    """Reports whether an outer transaction is middleware's. With AUTOCOMMIT off, a view may have committed itself."""
+    database = connections[alias]
+    return bool(database.in_atomic_block or database.settings_dict["AUTOCOMMIT"]) and not is_under_test()
 
 
 def _give_up(exchange: Exchange) -> None:

@@ -1,0 +1,68 @@
+"""Postpones storing a response while all of the handler's writes wait for middleware to commit them."""
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+
+from starlette.responses import Response
+from starlette.types import Message, Send
+
+from .._core.threads import shield, spawn
+from .._transactions.writes import Writes
+
+
+class PostponedResponse:
+    """Stores a response as soon as the writes commit, or before the client gets a success without that commit.
+
+    If the request ends without either, the writes are lost, and the key is left in doubt.
+    """
+
+    def __init__(self, writes: Writes, status: int, finish: Callable[[bool], Awaitable[Response | None]]) -> None:
+        """finish is told whether the writes are lost. It returns a response if that must be sent instead."""
+        self._writes, self._status = writes, status
+        self._is_due, self._is_done, self._loop = asyncio.Event(), asyncio.Event(), asyncio.get_running_loop()
+        self._is_confirmed = False
+        self._other: Response | None = None
+        writes.on_commit = self._wake
+        spawn(self._store(finish))
+
+    def _wake(self) -> None:
+        with suppress(RuntimeError):  # the loop has closed
+            self._loop.call_soon_threadsafe(self._is_due.set)
+
+    async def _store(self, finish: Callable[[bool], Awaitable[Response | None]]) -> None:
+        try:
+            await self._is_due.wait()
+            self._other = await finish(not self._is_kept())
+        finally:
+            self._is_done.set()
+
+    def _is_kept(self) -> bool:
+        return self._writes.has_committed or self._is_confirmed
+
+    def has_failed(self) -> bool:
+        return self._writes.has_tried_commit and not self._is_kept()
+
+    async def settle(self) -> None:
+        """Ends the attempt now. If the request is cancelled, that still finishes."""
+        self._is_due.set()
+        with shield():
+            await self._is_done.wait()
+
+    async def settle_if_kept(self) -> None:
+        if self._is_kept():
+            await self.settle()
+
+    async def precede(self, start: Message, send: Send) -> bool:
+        """Runs before the client's response starts. Returns False if it has sent another response in its place."""
+        # A dry run reports a success without a commit. After a failed commit, another status may lead to an error page.
+        status = start["status"]
+        self._is_confirmed = status == self._status or (status < 400 and not self._writes.has_tried_commit)
+        await self.settle_if_kept()
+        if not (other := self._other):
+            return True
+        headers = {name: value for name, value in start.get("headers", ()) if name.startswith(b"access-control-")}
+        own = [header for header in other.raw_headers if header[0] not in headers]
+        await send({"type": "http.response.start", "status": other.status_code, "headers": [*own, *headers.items()]})
+        await send({"type": "http.response.body", "body": other.body})
+        return False

@@ -1,0 +1,435 @@
+"""What a retry gets when middleware owns the SQLAlchemy session, and the route has no transaction option."""
+
+import asyncio
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from typing import Any
+from unittest.mock import AsyncMock, patch
+
+import payonce
+from fastapi import BackgroundTasks, FastAPI, Request, Response
+from fastapi.middleware.cors import CORSMiddleware
+from fastapi.responses import StreamingResponse
+from payonce._claims.key import Key
+from sqlalchemy import create_engine, text
+from sqlalchemy.exc import IntegrityError
+from sqlalchemy.orm import Session
+from support import URL, AppTest, admin, count_writes, wait_until, with_driver
+from test_sessions import Write
+
+admin.execute("CREATE TABLE audits (write int REFERENCES writes DEFERRABLE INITIALLY DEFERRED)")
+SPOIL = text("INSERT INTO audits VALUES (-7)")  # makes the commit fail
+Step = Callable[[Session], Any]
+
+
+def skip(db: Session) -> None: ...
+
+
+def spoil(db: Session) -> None:
+    db.execute(SPOIL)
+
+
+async def commit(db: Session, response: Response) -> Response:
+    db.commit()
+    return response
+
+
+async def fail_commit(db: Session, response: Response) -> Response:
+    spoil(db)
+    return await commit(db, response)
+
+
+async def rewrite(db: Session, response: Response) -> Response:
+    response.status_code = 200
+    return response
+
+
+async def crash(db: Session, response: Response) -> Response:
+    raise RuntimeError("middleware failed")
+
+
+async def replace(db: Session, response: Response) -> Response:
+    return Response(status_code=504)
+
+
+async def cancel(db: Session, response: Response) -> Response:
+    """Like a server that cancels the request when its client disconnects."""
+    asyncio.current_task().cancel()
+    await asyncio.Event().wait()
+
+
+class MiddlewareCase(AppTest):
+    async def asyncSetUp(self) -> None:
+        await super().asyncSetUp()
+        self.engine = create_engine(with_driver("psycopg2"))
+        self.addCleanup(self.engine.dispose)
+
+    def serve(
+        self, steps: list[Step], endings: list[Any], before: Step = skip, status: int = 201, **options: Any,
+    ) -> None:
+        """The handler runs the steps. Middleware then applies the endings, but only to the first request."""
+        self.start()
+        self.runs, self.mails = 0, []
+        self.add_session(self.app, endings, before)
+
+        @self.route(**options)
+        async def order(request: Request, tasks: BackgroundTasks) -> Response:
+            self.runs += 1
+            self.tasks = tasks
+            for step in steps:
+                if asyncio.iscoroutine(result := step(request.state.db)):
+                    await result
+            return Response(b"order", status)
+
+    def add_session(self, app: FastAPI, endings: list[Any], before: Step = skip) -> None:
+        endings = list(endings)
+
+        @app.middleware("http")
+        async def hold_session(request: Request, call_next: Any) -> Response:
+            with Session(self.engine) as db:
+                request.state.db = db
+                before(db)
+                response = await call_next(request)
+                own, endings[:] = list(endings), [commit]
+                for end in own:
+                    response = await end(db, response)
+                return response
+
+    def commit_last(self, holds_response: bool) -> None:
+        """Adds middleware that commits when the app has returned, after its background tasks."""
+
+        def wrap(app: Any) -> Any:
+            async def serve(scope: Any, receive: Any, send: Any) -> None:
+                held = AsyncMock()
+                with Session(self.engine) as db, db.begin():
+                    await app({**scope, "state": {"db": db}}, receive, held if holds_response else send)
+                for call in held.call_args_list:
+                    await send(*call.args)
+
+            return serve
+
+        self.app.add_middleware(wrap)
+
+    async def post_first(self) -> str:
+        try:
+            return await asyncio.create_task(self.post())
+        except asyncio.CancelledError:
+            return "cancelled"
+
+    def add(self, db: Session) -> None:
+        db.add(Write(key=self.key))
+
+    def insert(self, db: Session) -> None:
+        db.execute(text("INSERT INTO writes (key) VALUES (:key)"), {"key": self.key})
+
+    def write_elsewhere(self, db: Session) -> None:
+        admin.execute("INSERT INTO writes (key) VALUES (%s)", [self.key])
+
+    def write_in_own_session(self, db: Session) -> None:
+        with Session(self.engine) as own, own.begin():
+            self.add(own)
+
+    def write_on_connection(self, db: Session) -> None:
+        with self.engine.begin() as connection:
+            self.insert(connection)
+
+    def write_in_autocommit(self, db: Session) -> None:
+        self.other = Session(self.engine.execution_options(isolation_level="AUTOCOMMIT"))
+        self.addCleanup(self.other.close)
+        self.insert(self.other)
+
+    def write_in_bound_session(self, db: Session) -> None:
+        with self.engine.begin() as connection, Session(connection) as bound:
+            self.insert(bound)
+
+    def mail(self, db: Session) -> None:
+        self.tasks.add_task(self.mails.append, 1)
+
+    def is_stored(self) -> bool:
+        query = "SELECT FROM guard.idempotency_keys WHERE key = %s AND response_status IS NOT NULL"
+        return bool(admin.execute(query, [self.key]).rowcount)
+
+    async def await_storing(self, db: Session, response: Response) -> Response:
+        """Shows that the response outlives whatever happens next, including the death of the process."""
+        await asyncio.to_thread(wait_until, self.is_stored)
+        return response
+
+    @contextmanager
+    def collect_logs(self) -> Iterator[list[str]]:
+        lines: list[str] = []
+        with patch("payonce._core.errors.log.handle", lambda record: lines.append(record.getMessage())):
+            yield lines
+
+
+FAULTS = [(rewrite, "200"), (crash, "500"), (replace, "504"), (cancel, "cancelled"), (fail_commit, "500")]
+
+
+class UnchangedTest(MiddlewareCase):
+    """These programs work in 0.9.0, so no later version may change their results."""
+
+    async def check(self, steps: list[Step], endings: list[Any], first: str, writes: int, **options: Any) -> None:
+        with self.subTest(steps=[step.__name__ for step in steps], endings=[end.__name__ for end in endings]):
+            self.serve(steps, endings, **options)
+            self.assertEqual(await self.post_first(), first)
+            await self.expect(f"{options.get('status', 201)} replay", writes=writes)
+            self.assertEqual(self.runs, 1)
+            await self.guard.close()
+
+    async def test_route_has_committed(self) -> None:
+        def read(db: Session) -> None:
+            db.execute(text("WITH w AS (SELECT 'INSERT' FROM writes FOR UPDATE) SELECT FROM w"))
+
+        for steps in ([self.add, Session.commit], [self.write_elsewhere, read], [self.write_in_own_session]):
+            for fault, first in FAULTS:
+                with self.assertNoLogs("payonce"):
+                    await self.check(steps, [self.await_storing, fault], first, 1, recovers=fault is crash)
+
+    async def test_middleware_has_committed(self) -> None:
+        for fault, first in FAULTS:
+            with self.assertNoLogs("payonce"):
+                await self.check([self.add], [commit, fault], first, 1, recovers=fault is crash)
+                await self.check([self.insert], [commit, self.await_storing, fault], first, 1)
+
+    async def test_commit_of_an_audit_row_fails(self) -> None:
+        await self.check([self.add, Session.commit, spoil], [commit], "500", 1)
+        for write in (
+            self.write_in_own_session, self.write_on_connection, self.write_in_autocommit, self.write_in_bound_session,
+        ):
+            await self.check([write, spoil], [commit], "500", 1)
+
+    async def test_writes_from_before_the_claim(self) -> None:
+        for before in (lambda db: db.execute(Write.__table__.insert()), lambda db: db.add(Write())):
+            await self.check([self.write_elsewhere, Session.flush], [crash], "500", 1, before=before)
+            await self.check([self.write_elsewhere], [crash], "500", 1, before=before)
+
+    async def test_declines_and_dry_runs(self) -> None:
+        for fault, first in FAULTS:
+            with self.assertNoLogs("payonce"):
+                await self.check([self.insert], [fault], first, 0, status=402)
+                await self.check([self.insert, Session.rollback], [fault], first, 0)
+        with self.assertNoLogs("payonce"):
+            await self.check([self.insert], [commit], "402", 1, status=402)
+            await self.check([self.insert], [], "201", 0)
+            await self.check([self.insert], [rewrite], "200", 0)
+
+    async def test_middleware_hides_a_failed_commit(self) -> None:
+        async def try_commit(db: Session, response: Response) -> Response:
+            with suppress(IntegrityError):
+                db.commit()
+            return response
+
+        await self.check([self.write_elsewhere, spoil], [try_commit], "201", 1)
+
+    async def test_background_tasks_run(self) -> None:
+        for endings in ([commit], [commit, rewrite], [rewrite]):
+            await self.check([self.add, self.mail], endings, "200" if rewrite in endings else "201", commit in endings)
+            self.assertEqual(self.mails, [1])
+
+    async def test_task_writes_in_the_session_of_the_middleware(self) -> None:
+        for holds_response in (False, True):
+            self.start()
+            self.commit_last(holds_response)
+
+            @self.route()
+            async def order(request: Request, tasks: BackgroundTasks) -> None:
+                self.add(request.state.db)
+                tasks.add_task(self.add, request.state.db)
+
+            await self.expect("201", "201 replay", writes=2)
+
+    async def test_response_does_not_wait_for_streaming_or_later_work(self) -> None:
+        async def stream(db: Session, response: Response) -> Response:
+            async def list_parts() -> Any:
+                yield b"first"
+                await self.await_storing(db, response)
+
+            return StreamingResponse(list_parts(), 201)
+
+        await self.check([self.add], [commit, stream], "201", 1)
+        await self.check([self.add], [stream], "201", 0)
+
+    async def test_mounted_app(self) -> None:
+        for is_attached in (False, True):
+            self.serve([self.add], [commit])
+            inner, self.app = self.app, FastAPI()
+            self.app.mount("", inner)
+            self.add_session(self.app, [self.await_storing, crash])
+            if is_attached:
+                self.guard.attach(self.app)
+            with self.assertNoLogs("payonce"):
+                await self.expect("500", "201 replay", writes=1)
+
+    async def test_task_with_its_own_session_is_no_reason_to_warn(self) -> None:
+        async def write_log() -> None:
+            with Session(self.engine) as own, own.begin():
+                self.insert(own)
+                await may_commit.wait()
+
+        async def start_task(db: Session) -> None:
+            self.task = asyncio.create_task(write_log())
+            await asyncio.sleep(0)
+
+        may_commit = asyncio.Event()
+        with self.assertNoLogs("payonce"):
+            await self.check([self.add, Session.commit, start_task], [commit], "201", 1)
+            may_commit.set()
+            await self.task
+
+
+class LostWritesTest(MiddlewareCase):
+    async def check_doubt(self, steps: list[Step], endings: list[Any], first: str, **options: Any) -> None:
+        with self.subTest(steps=[step.__name__ for step in steps], endings=[end.__name__ for end in endings]):
+            self.serve(steps, endings, **options)
+            with self.assertLogs("payonce", "ERROR") as logs:
+                self.assertEqual(await self.post_first(), first)
+            self.assertRegex(logs.output[0], "middleware did not commit the writes of .*order")
+            await self.expect("409 outcome_unknown", writes=0)
+            await self.guard.close()
+
+    async def test_request_fails_without_the_commit(self) -> None:
+        async def redirect_to_error_page(db: Session, response: Response) -> Response:
+            with self.assertRaises(IntegrityError):
+                await fail_commit(db, response)
+            return Response(status_code=303)
+
+        for fault, first in [*FAULTS[1:], (redirect_to_error_page, "303")]:
+            for write in (self.add, self.insert):
+                await self.check_doubt([write], [fault], first)
+
+    async def test_each_kind_of_write_is_seen(self) -> None:
+        def load(db: Session) -> None:
+            self.row = db.get(Write, row)
+
+        def touch(db: Session) -> None:
+            load(db)
+            self.row.id = row
+
+        def change(db: Session) -> None:
+            self.row.key = self.key
+
+        def delete(db: Session) -> None:
+            db.delete(self.row)
+
+        def use_savepoint(db: Session) -> None:
+            with db.begin_nested():
+                self.add(db)
+
+        def insert_many(db: Session) -> None:
+            db.execute(text("INSERT INTO writes (key) VALUES (:key)"), [{"key": self.key}] * 2)
+
+        def insert_after_comments(db: Session) -> None:
+            statement = f"/** a **/ -- b\n with w as (insert into writes (key) values ('{self.key}')) select"
+            db.connection().exec_driver_sql(statement, execution_options={"no_parameters": True})
+
+        [row] = admin.execute("INSERT INTO writes DEFAULT VALUES RETURNING id").fetchone()
+        for steps in (
+            [change], [delete], [use_savepoint], [insert_many], [insert_after_comments], [self.add, Session.flush],
+            [Session.commit, self.insert], [self.insert, Session.rollback, self.insert],
+        ):
+            await self.check_doubt(steps, [fail_commit], "500", before=load)
+        await self.check_doubt([change], [fail_commit], "500", before=touch)
+
+    async def test_retry_recovers(self) -> None:
+        self.serve([self.add], [fail_commit], recovers=True)
+        await self.expect("500", "201", "201 replay", writes=1)
+
+    async def test_duplicate_is_refused_until_the_commit(self) -> None:
+        async def send_duplicate(db: Session, response: Response) -> Response:
+            self.assertEqual(await asyncio.create_task(self.post()), "409 key_in_progress")
+            return response
+
+        self.serve([self.add], [send_duplicate, commit])
+        await self.expect("201", "201 replay", writes=1)
+
+    async def test_handler_outlasts_a_timeout_that_rolled_it_back(self) -> None:
+        async def stall(db: Session) -> None:
+            is_stalled.set()
+            await has_timed_out.wait()
+
+        async def app(scope: Any, receive: Any, send: Any) -> None:
+            async def note(message: Any) -> None:
+                await send(message)
+                has_timed_out.set()
+
+            await plain(scope, receive, note)
+
+        is_stalled, has_timed_out = asyncio.Event(), asyncio.Event()
+
+        @self.app.middleware("http")
+        async def time_out(request: Request, call_next: Any) -> Response:
+            if is_stalled.is_set():
+                return await call_next(request)
+            with Session(self.engine) as request.state.db:
+                call = asyncio.create_task(call_next(request))
+                await is_stalled.wait()
+                call.cancel()
+            return Response(status_code=504)
+
+        @self.route()
+        async def order(request: Request) -> None:
+            self.insert(request.state.db)
+            await stall(request.state.db)
+
+        plain, self.app = self.app, app
+        await self.expect("504", "409 outcome_unknown", writes=0)
+
+    async def test_storing_fails_after_the_commit(self) -> None:
+        self.serve([self.add], [commit])
+        self.app.add_middleware(CORSMiddleware, allow_origins=["*"])
+        with patch.object(Key, "record", side_effect=ConnectionError):
+            await self.expect("500 outcome_unknown", writes=1, origin="https://shop.example")
+        self.assertIn(("access-control-allow-origin", "*"), self.headers)
+        self.assertNotIn(b"order", self.body)
+        self.expire_lease()
+        await self.expect("409 outcome_unknown", writes=1)
+
+    async def test_middleware_of_an_attached_app_that_mounts_the_route(self) -> None:
+        for is_attached, retry in ((True, "409 outcome_unknown"), (False, "201 replay")):
+            self.start()
+            self.route()(self.build_handler())
+            inner, self.app = self.app, FastAPI()
+            self.app.mount("", inner)
+            self.add_session(self.app, [fail_commit])
+            if is_attached:
+                self.guard.attach(self.app)
+            with self.collect_logs() as logs:
+                await self.expect("500", retry, writes=0)
+            self.assertIn("did not commit" if is_attached else "is stored before", logs[0])
+
+    def build_handler(self) -> Any:
+        async def order(request: Request) -> None:
+            self.insert(request.state.db)
+
+        return order
+
+    async def expect_one_warning(self, advice: str) -> None:
+        with self.collect_logs() as logs:
+            for key in (self.key, self.key + "x"):
+                await self.expect("201", "201 replay", key=key)
+        self.assertEqual(len(logs), 1, logs)
+        self.assertRegex(logs[0], "the response of .*order is stored before its transaction commits.*" + advice)
+
+    async def test_second_commit_is_warned_of(self) -> None:
+        self.serve([self.add, Session.commit, self.add], [commit])
+        await self.expect_one_warning("commit before the handler returns")
+
+    async def test_commit_after_sending_is_warned_of(self) -> None:
+        self.commit_last(holds_response=False)
+        self.route()(self.build_handler())
+        await self.expect_one_warning("commit before the handler returns")
+
+    async def test_earlier_guard_warns_only_inside_the_middleware(self) -> None:
+        self.app = FastAPI()
+        self.app.add_middleware(payonce.IdempotencyGuard, pool=URL, scope="shop")
+        self.add_session(self.app, [commit])
+        self.app.post("/", status_code=201)(self.build_handler())
+        await self.expect_one_warning("add IdempotencyGuard after")
+
+        self.key, self.app = self.key + "-outside", FastAPI()
+        self.add_session(self.app, [fail_commit])
+        self.app.add_middleware(payonce.IdempotencyGuard, pool=URL, scope="shop")
+        self.app.post("/", status_code=201)(self.build_handler())
+        await self.expect("500", "409 outcome_unknown", writes=0)
+        with self.assertNoLogs("payonce"):
+            await self.expect("201", "201 replay", key=self.key + "x")
+        self.assertEqual(count_writes(self.key), 1)
