@@ -70,6 +70,8 @@ class DjangoTest(ProjectCase):
         output = self.check_steps(*(f"django migrate tenants {target}" for target in ("", "0001", "zero")))
         self.assertIn("payonce.W001", output)
         self.assertIn("no issues", self.run_module("django check --database default"))
+        self.make_migrations()
+        self.assertIn("tenants.0003_", self.run_module("django migrate tenants"))
 
     def test_runner_keeps_and_drops_the_database(self) -> None:
         self.make_migrations()
@@ -105,6 +107,11 @@ class AlembicTest(ProjectCase):
 
     def test_upgrade_and_downgrade(self) -> None:
         self.check_steps("alembic upgrade head", "alembic downgrade 1", "alembic downgrade base")
+        ordinary = "from alembic import op\nrevision, down_revision = '3', '2'\n"
+        self.write("changes/versions/3.py", ordinary + "def upgrade(): op.execute('CREATE TABLE next ()')")
+        self.run_module("alembic downgrade base")
+        self.run_module("alembic upgrade head")  # one transaction, in which a changed search_path would last
+        self.assertIsNotNone(self.fetch("SELECT to_regclass('public.next')"))
 
     def test_autogenerate_proposes_nothing(self) -> None:
         self.run_module("alembic upgrade head")

@@ -33,7 +33,7 @@ func TestPythonFromAClone(t *testing.T) {
 	t.Parallel()
 	p := newPythonProject(t)
 	p.clone()
-	p.run("cd ../payonce; " + p.readSpan(pythonReadme, "pip install './"))
+	p.run(p.readSpan(pythonReadme, "pip install 'payonce[psycopg] @ git"))
 	p.run("rm -rf ../payonce; test -d venv/lib/*/site-packages/payonce")
 	p.run(regexp.MustCompile(`(?m)^pip .*`).ReplaceAllString(p.readBlock(pythonReadme, " install\n"), ""))
 	p.write("main.py", p.readBlock(pythonReadme, " added\n"))

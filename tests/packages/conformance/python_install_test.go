@@ -25,6 +25,7 @@ const (
 func TestInstallPython(t *testing.T) {
 	t.Parallel()
 	p := newPythonProject(t)
+	p.run(`ln -s "$ROOT" ../payonce`)
 	p.followReadme("python", "main.py", "exec python -m uvicorn main:app")
 	require.Equal(t, "2", p.countOrders(), "one for each user")
 	p.run(`"$VENV/bin/uv" pip install --python venv --target uv --no-cache --no-index --no-deps --no-build-isolation \
@@ -56,7 +57,7 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	}{
 		{pythonReadme, []string{"create_order"}},
 		{pythonPages + "fastapi.md", []string{"pay", "transfer", "create_account"}},
-		{pythonPages + "jobs.md", []string{"pay_out", "receive_event"}},
+		{pythonPages + "jobs.md", []string{"pay_out", "receive_alipay"}},
 	} {
 		for _, name := range page.functions {
 			examples += p.readBlock(page.path, "def "+name+"(")
@@ -92,11 +93,16 @@ func checkFastAPIExamples(t *testing.T, p *project) {
 	s.expect(t, account.with("X-User", "bob").withBody(`{"name":"bob","password":"b"}`), "201 replay")
 	s.expect(t, account.with("X-Basket-Token", "2"), "201")
 
-	event, signature := post("/webhooks", `{"id":"1","order":"2"}`), hmac.New(sha256.New, []byte("secret"))
+	p.write("top_ups.sql", p.readBlock(pythonPages+"jobs.md", "CREATE TABLE accounts")+
+		"INSERT INTO accounts VALUES ('bob'); INSERT INTO top_ups VALUES ('2', 'bob', 5)")
+	p.run(`psql -X1 -v ON_ERROR_STOP=1 -f top_ups.sql "$DATABASE_URL"`)
+	event := post("/webhooks/alipay", `{"trade_status":"TRADE_SUCCESS","trade_no":"1","out_trade_no":"2"}`)
+	signature := hmac.New(sha256.New, []byte("secret"))
 	signature.Write([]byte(event.body))
 	s.expect(t, event.with("X-Signature", "forged"), "401")
-	s.expect(t, event.with("X-Signature", hex.EncodeToString(signature.Sum(nil))), "204", "204")
-	require.Equal(t, "6", p.countOrders(), "four from /charges, and one each from /orders and the webhook")
+	s.expect(t, event.with("X-Signature", hex.EncodeToString(signature.Sum(nil))), "200", "200")
+	require.Equal(t, "5", p.run(`psql -XAtc 'SELECT balance FROM accounts' "$DATABASE_URL"`))
+	require.Equal(t, "5", p.countOrders(), "four from /charges, and one from /orders")
 }
 
 // checkDjangoExamples runs the views of docs/django.md in a new project, under Django's test runner.
