@@ -1,7 +1,7 @@
 package adoption;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.IdempotencyGuard;
@@ -58,8 +58,9 @@ class OuterTransactionTest {
                     }
                 });
                 client.expect("/plain", "first", "tea", "200", "200 replay");
-                assertThatThrownBy(() -> client.send("/plain", "second", "{}"))
-                    .hasStackTraceContaining("duplicate key");
+                // The guard only logs an exception that follows a complete response, as with Spring Boot 3.
+                Throwable thrown = catchThrowable(() -> client.send("/plain", "second", "{}"));
+                assertThat(thrown + Logs.take()).containsAnyOf("duplicate key", "a servlet failed after its response");
                 client.expect("/plain", "second", "{}", "409 outcome_unknown");
                 assertThat(database.count("orders")).isOne();
             });
