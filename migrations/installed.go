@@ -100,8 +100,8 @@ func (i Installed) checkRollback(own Installed) error {
 	return nil
 }
 
-// readGuardVersion returns 0 if guard.version() is missing, which the install then repairs.
-func readGuardVersion(ctx context.Context, conn *pgx.Conn) (version int, err error) {
+// ReadGuardVersion returns 0 if guard.version() is missing, which the install then repairs.
+func ReadGuardVersion(ctx context.Context, conn *pgx.Conn) (version int, err error) {
 	var exists bool
 	err = conn.QueryRow(ctx, "SELECT pg_catalog.to_regprocedure('guard.version()') IS NOT NULL").Scan(&exists)
 	if exists {

@@ -104,7 +104,15 @@ func (m Migrator) Run(ctx context.Context, step Step) error {
 	if installed, err := Inspect(ctx, m.Conn); err != nil || installed.IsAhead() {
 		return err
 	}
-	return step(ctx, m)
+	err := step(ctx, m)
+	if m.Conn.IsClosed() {
+		// pgx cancels an interrupted statement in the background. If the process exited first, a build would go on.
+		select {
+		case <-m.Conn.PgConn().CleanupDone():
+		case <-time.After(longestCall):
+		}
+	}
+	return err
 }
 
 // Finish runs all steps, also if one of them fails.
@@ -202,7 +210,11 @@ func (m Migrator) apply(ctx context.Context, tables, functions fs.FS) (before In
 		return before, fmt.Errorf("load migrations: %w", err)
 	}
 	err = m.withOnlineSteps(ctx, own.Schema, func() error {
+		tries := 0
 		return insist(ctx, func() error {
+			if tries++; tries == 2 {
+				m.report("another transaction keeps a table locked; trying again for a few minutes")
+			}
 			return pgx.BeginTxFunc(ctx, m.Conn, upgradeOptions, func(pgx.Tx) (err error) {
 				before, err = m.upgrade(ctx, release{tern.Migrations, functions, own})
 				return err
@@ -281,7 +293,7 @@ func (m Migrator) upgrade(ctx context.Context, r release) (before Installed, err
 	if err != nil {
 		return before, err
 	}
-	guardVersion, err := readGuardVersion(ctx, m.Conn)
+	guardVersion, err := ReadGuardVersion(ctx, m.Conn)
 	if err != nil {
 		return before, err
 	}

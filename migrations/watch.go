@@ -23,7 +23,7 @@ SELECT pg_catalog.concat('session ', a.pid, ' (', pg_catalog.concat_ws(', ', 'ro
            'application ' || nullif(a.application_name, ''),
            'in a transaction since ' || pg_catalog.date_trunc('second', a.xact_start)), ')')
   FROM pg_catalog.pg_stat_activity AS a
- WHERE a.pid IN (SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(w.pid::int))
+ WHERE a.pid IN (SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(known.pid))
                    FROM (%s) AS w (pid) JOIN pg_catalog.pg_stat_activity AS known USING (pid))
  ORDER BY a.pid`
 

@@ -80,6 +80,9 @@ func runMigration(cmd *cobra.Command, conn *pgx.Conn, rollback bool) error {
 	case before.IsAhead():
 		report(fmt.Sprintf("a newer release is installed, and was kept: %v. This payonce runs on it; "+
 			"see docs/upgrading.md#rolling-back", before))
+	case before.HasOlderFunctions():
+		report(fmt.Sprintf("upgraded the payment functions from revision %d to %d",
+			before.Revision, migrations.Own.Revision))
 	case rollback:
 		report("there was nothing to roll back: the database has this release's functions. " +
 			"To go further back, use the earlier release's program")

@@ -19,6 +19,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/guard/guardsql"
 	"github.com/payonce/payonce/internal/proxy"
 	"github.com/payonce/payonce/internal/version"
 	"github.com/payonce/payonce/migrations"
@@ -151,19 +152,25 @@ func (s *proxySettings) proxy(
 // checkGuard checks the database's schema. The proxy accepts either a fully migrated database, or one in which
 // only the guard is installed.
 func (s *proxySettings) checkGuard(ctx context.Context, databaseURL string, log *slog.Logger) error {
-	if s.autoMigrate {
-		return s.checkSchema(ctx, databaseURL, log)
-	}
-	return withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
+	isGuardAlone := false
+	err := withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
 		migrated, _, err := migrations.Versions(ctx, conn)
-		if err != nil {
+		if err != nil || migrated > 0 {
 			return err
 		}
-		if migrated > 0 {
-			return s.checkSchema(ctx, databaseURL, log)
+		if s.autoMigrate {
+			// The migrations would replace a guard that a newer package has installed, and the proxy needs no more.
+			if version, err := migrations.ReadGuardVersion(ctx, conn); err != nil || version <= guardsql.Version {
+				return err
+			}
 		}
+		isGuardAlone, s.autoMigrate = true, false
 		return guard.CheckInstalled(ctx, conn)
 	})
+	if err != nil || isGuardAlone {
+		return err
+	}
+	return s.checkSchema(ctx, databaseURL, log)
 }
 
 func (s *proxySettings) validate() error {

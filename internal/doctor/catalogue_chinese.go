@@ -141,8 +141,8 @@ var chinese = map[Code]Translation{
 		"请运行 `payonce migrate`；只使用防护时运行 `payonce sql | psql -v ON_ERROR_STOP=1 DATABASE`。",
 	},
 	GuardNew: {
-		"防护的 SQL 函数更新", "这些函数比本程序新，本程序可能误读其结果。",
-		"请使用更新版本的程序。",
+		"防护的 SQL 函数更新", "这些函数比本程序新，本程序可以使用它们。",
+		"无需处理。`payonce migrate` 会保留它们，因为某个包可能需要它们。",
 	},
 	KeysUnlogged: {
 		"幂等键表不写 WAL", "崩溃后该表会被清空，备库也没有它的数据：幂等键全部丢失，重试将再次扣款。",

@@ -64,8 +64,6 @@ func checkGuardVersion(ctx context.Context, p *target) ([]Finding, error) {
 	switch {
 	case have < guardsql.Version:
 		return []Finding{GuardOld.newFinding("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
-	case slices.ContainsFunc(p.found, func(f Finding) bool { return f.Code == ReleaseNewer }):
-		// That release has brought its own guard.
 	case have > guardsql.Version:
 		return []Finding{GuardNew.newFinding("guard version %d is installed, this program has %d", have, guardsql.Version)}, nil
 	}

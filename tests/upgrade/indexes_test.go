@@ -121,6 +121,11 @@ func TestTheNextMigratorFinishesAnIndexBuild(t *testing.T) {
 	require.Equal(t, []string{"index_missing warning"}, examine(t, db, program))
 	require.Subset(t, readUnusableIndexes(t, conn), []string{"orders_lanes (invalid)", "movements_listed"})
 
+	interrupted := start("building the index orders_lanes", waits)
+	require.NoError(t, interrupted.Process.Signal(os.Interrupt))
+	require.Error(t, interrupted.Wait())
+	awaitText(t, func() string { return strings.Join(examine(t, db, program), " ") }, "index_missing")
+
 	kill(start("building the index orders_lanes", waits))
 	next := start("waiting for another process, which builds indexes", waits)
 	pgtest.RunScript(t, report, "COMMIT")
