@@ -15,6 +15,8 @@ const (
 	NotesRelease = "687f9d10"
 	// PagesRelease is 0.8.0, whose manual printed one checkout for all four languages.
 	PagesRelease = "91e15ee4"
+	// HeldRelease is 0.9.0, which added the case order_held, and no feature to the packages.
+	HeldRelease = "24235081"
 )
 
 // extractScript takes a release's Git commit as $0, extracts it into the cache, and prints the folder. It replaces the

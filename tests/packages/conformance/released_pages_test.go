@@ -23,7 +23,7 @@ var printedCheckouts = map[string]releasedPrograms{
 		node: "format8.mjs", python: "format8:app", java: "shop.Format8Application",
 	},
 	"0.9.0": {
-		folder: "released/v0.9.0/", commit: "24235081",
+		folder: "released/v0.9.0/", commit: clientapps.HeldRelease,
 		node: "format9.mjs", python: "format9:app", java: "shop.Format9Application",
 	},
 }

@@ -23,8 +23,6 @@ import (
 	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
-const release090 = "24235081"
-
 // extractShops returns a folder with a release's examples/checkout, and the files of its tutorial.
 func extractShops(t *testing.T, commit string) string {
 	folder := t.TempDir()
@@ -115,8 +113,8 @@ func TestReleasedShopsShipOnceOrRefund(t *testing.T) {
 	shops := map[string]program{
 		"0.8.0/tutorial": releasedTutorial{commit: clientapps.PagesRelease},
 		"0.8.0/checkout": releasedCheckout{commit: clientapps.PagesRelease},
-		"0.9.0/tutorial": releasedTutorial{commit: release090},
-		"0.9.0/checkout": releasedCheckout{commit: release090},
+		"0.9.0/tutorial": releasedTutorial{commit: clientapps.HeldRelease},
+		"0.9.0/checkout": releasedCheckout{commit: clientapps.HeldRelease},
 	}
 	for name, shop := range shops {
 		if !tier.Includes(strings.HasPrefix(name, "0.9.0")) {
