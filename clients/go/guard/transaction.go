@@ -176,7 +176,7 @@ func (t *transaction) detach(ctx context.Context) (used bool) {
 	defer t.turns.takeLast(ctx)()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.awaitReader()
+	t.awaitReader(ctx)
 	t.closeResults()
 	for _, endTurn := range t.openLevels {
 		slog.WarnContext(ctx, "payonce: a nested transaction was neither committed nor rolled back; its writes share the request's result")
@@ -188,12 +188,16 @@ func (t *transaction) detach(ctx context.Context) (used bool) {
 
 // awaitReader lets another goroutine finish reading its rows. If they were closed under it, GORM would report that the
 // record does not exist. The handler's own open rows are not worth a wait, because nobody reads them any more.
-func (t *transaction) awaitReader() {
+func (t *transaction) awaitReader(ctx context.Context) {
 	if t.isReading == nil || !t.isReading() || t.reader == goroutine.ReadID() {
 		return
 	}
 	for deadline := time.Now().Add(readerTimeout); t.isReading() && time.Now().Before(deadline); {
 		time.Sleep(time.Millisecond)
+	}
+	if t.isReading() {
+		slog.WarnContext(ctx, "payonce: the commit closed rows that another goroutine was still reading, "+
+			"so its loop ends early and without an error; read all rows before any slow work")
 	}
 }
 

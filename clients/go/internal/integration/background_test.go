@@ -182,3 +182,21 @@ func TestCommitWaitsForRowsThatAGoroutineReads(t *testing.T) {
 		})
 	}
 }
+
+func TestRowsThatTheCommitClosesAreLogged(t *testing.T) {
+	f := newFixture(t)
+	log, opened := f.captureLog(), make(chan struct{})
+	f.expect(f.serve(func(ctx context.Context) error {
+		f.insert(ctx)
+		go func() {
+			rows := must(guard.FromContext(ctx).SQL.QueryContext(ctx, "SELECT generate_series(1, 3)"))
+			defer func() { _, _ = rows.Err(), rows.Close() }()
+			rows.Next()
+			close(opened)
+			<-t.Context().Done()
+		}()
+		<-opened
+		return nil
+	}, guard.JoinDB(f.db)), 1, "201")
+	f.expectLog(log, 1, "another goroutine was still reading")
+}
