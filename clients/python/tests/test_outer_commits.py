@@ -1,6 +1,7 @@
 """What a retry gets when middleware owns the SQLAlchemy session, and the route has no transaction option."""
 
 import asyncio
+import random
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
@@ -11,8 +12,10 @@ from fastapi import BackgroundTasks, FastAPI, Request, Response
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.responses import StreamingResponse
 from payonce._claims.key import Key
+from payonce._transactions.sql_text import list_effects
 from sqlalchemy import create_engine, text
 from sqlalchemy.exc import IntegrityError
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 from support import URL, AppTest, admin, count_writes, wait_until, with_driver
 from test_sessions import Write
@@ -27,6 +30,42 @@ def skip(db: Session) -> None: ...
 
 def spoil(db: Session) -> None:
     db.execute(SPOIL)
+
+
+def select(db: Session) -> None:
+    db.execute(text("SELECT 1"))
+
+
+def commit_as_text(db: Session) -> None:
+    db.execute(text("COMMIT"))
+
+
+def commit_and_chain(db: Session) -> None:
+    db.execute(text("COMMIT AND CHAIN"))
+
+
+def commit_on_driver(db: Session) -> None:
+    db.connection().connection.commit()
+
+
+def add_duplicate(db: Session) -> None:
+    """Makes the next flush fail."""
+    [row] = admin.execute("INSERT INTO writes DEFAULT VALUES RETURNING id").fetchone()
+    db.add(Write(id=row))
+
+
+def fail_in_savepoint(db: Session) -> None:
+    with suppress(IntegrityError), db.begin_nested():
+        add_duplicate(db)
+
+
+async def flush_or_redirect(db: Session, response: Response) -> Response:
+    try:
+        db.flush()
+    except IntegrityError:
+        db.rollback()
+        return Response(status_code=303)
+    return response
 
 
 async def commit(db: Session, response: Response) -> Response:
@@ -184,6 +223,70 @@ class UnchangedTest(MiddlewareCase):
                 with self.assertNoLogs("payonce"):
                     await self.check(steps, [self.await_storing, fault], first, 1, recovers=fault is crash)
 
+    async def test_route_has_committed_without_the_session(self) -> None:
+        for driver in ("psycopg2", "psycopg"):
+            self.engine = create_engine(with_driver(driver))
+            self.addCleanup(self.engine.dispose)
+            for end in (commit_as_text, commit_and_chain, commit_on_driver):
+                with self.subTest(driver), self.assertNoLogs("payonce"):
+                    await self.check([self.insert, end], [crash], "500", 1)
+                    await self.check([self.insert, end, select], [crash], "500", 1)
+                    await self.check([self.add, Session.flush, end], [commit], "201", 1)
+
+    async def test_asyncpg_with_and_without_a_commit_on_the_driver(self) -> None:
+        engine = create_async_engine(with_driver("asyncpg"))
+        self.addAsyncCleanup(engine.dispose)
+        for end, retry, writes in ((commit_on_driver, "201 replay", 1), (select, "409 outcome_unknown", 0)):
+            self.start()
+
+            @self.app.middleware("http")
+            async def hold_session(request: Request, call_next: Any, end: Step = end) -> Response:
+                async with AsyncSession(engine) as request.state.db:
+                    request.state.end = end
+                    response = await call_next(request)
+                    return Response(status_code=504) if request.state.db.in_transaction() else response
+
+            @self.route()
+            async def order(request: Request) -> None:
+                await request.state.db.run_sync(self.insert)
+                await request.state.db.run_sync(request.state.end)
+
+            await self.expect("504", retry, writes=writes)
+
+    async def test_no_change_after_the_commit_is_no_reason_to_warn(self) -> None:
+        def assign_same_value(db: Session) -> None:
+            self.row = db.query(Write).filter_by(key=self.key).one()
+            self.row.key = self.row.key
+
+        def undo_outer_savepoint(db: Session) -> None:
+            outer = db.begin_nested()
+            with db.begin_nested():
+                self.insert(db)
+            outer.rollback()
+
+        for step in (assign_same_value, fail_in_savepoint, undo_outer_savepoint):
+            with self.assertNoLogs("payonce"):
+                await self.check([self.add, Session.commit, step], [commit], "201", 1)
+
+    async def test_quoted_write_is_a_read(self) -> None:
+        def read(db: Session) -> None:
+            db.execute(text("""SELECT '; INSERT', $a$ $$; DELETE $a$ AS "; UPDATE" /*; CALL */; SELECT --; MERGE"""))
+            db.execute(text(r"SELECT E'\'; INSERT'"))
+            db.execute(text("SELECT /* /* */ ; INSERT */"))
+            db.execute(text("WITH w AS (SELECT '(update)') SELECT FROM w"))
+
+        with self.assertNoLogs("payonce"):
+            await self.check([self.write_elsewhere, read], [crash], "500", 1)
+
+    async def test_dry_run_that_flushes(self) -> None:
+        async def try_audit(db: Session, response: Response) -> Response:
+            fail_in_savepoint(db)
+            db.rollback()
+            return response
+
+        with self.assertNoLogs("payonce"):
+            await self.check([self.add], [flush_or_redirect, try_audit, rewrite], "200", 0)
+
     async def test_middleware_has_committed(self) -> None:
         for fault, first in FAULTS:
             with self.assertNoLogs("payonce"):
@@ -296,6 +399,21 @@ class LostWritesTest(MiddlewareCase):
             for write in (self.add, self.insert):
                 await self.check_doubt([write], [fault], first)
 
+    async def test_failed_flush_is_no_dry_run(self) -> None:
+        await self.check_doubt([self.add, add_duplicate], [flush_or_redirect], "303")
+
+    def test_effects_of_generated_sql(self) -> None:
+        chance = random.Random(7)
+        statements = {"SELECT": [], "insert": ["write"], "WITH a AS (DELETE": ["write"], "COMMIT": ["commit"]}
+        for _ in range(500):
+            sql, effects = "", []
+            for start in chance.choices(list(statements), k=chance.randint(1, 4)):
+                hidden = " ".join(chance.choices(["; INSERT", "(UPDATE", "; COMMIT", "''", '""', "--", "$1"], k=4))
+                quote = chance.choice(["'{}'", '"{}"', "$$ {} $$", "$a$ $$ {} $a$", "/* {} */", "-- {}\n"])
+                sql += chance.choice(["", "\n", "/* ' */", "-- ;\n"]) + f"{start} {quote.format(hidden)};"
+                effects += statements[start]
+            self.assertEqual(list(list_effects(sql)), effects, sql)
+
     async def test_each_kind_of_write_is_seen(self) -> None:
         def load(db: Session) -> None:
             self.row = db.get(Write, row)
@@ -321,10 +439,14 @@ class LostWritesTest(MiddlewareCase):
             statement = f"/** a **/ -- b\n with w as (insert into writes (key) values ('{self.key}')) select"
             db.connection().exec_driver_sql(statement, execution_options={"no_parameters": True})
 
+        def insert_after_setting(db: Session) -> None:
+            db.execute(text("SET LOCAL lock_timeout = '5s'; INSERT INTO writes (key) VALUES (:key)"), {"key": self.key})
+
         [row] = admin.execute("INSERT INTO writes DEFAULT VALUES RETURNING id").fetchone()
         for steps in (
             [change], [delete], [use_savepoint], [insert_many], [insert_after_comments], [self.add, Session.flush],
-            [Session.commit, self.insert], [self.insert, Session.rollback, self.insert],
+            [Session.commit, self.insert], [self.insert, Session.rollback, self.insert], [insert_after_setting],
+            [self.add, fail_in_savepoint], [fail_in_savepoint, self.insert], [self.insert, select],
         ):
             await self.check_doubt(steps, [fail_commit], "500", before=load)
         await self.check_doubt([change], [fail_commit], "500", before=touch)
@@ -412,6 +534,16 @@ class LostWritesTest(MiddlewareCase):
     async def test_second_commit_is_warned_of(self) -> None:
         self.serve([self.add, Session.commit, self.add], [commit])
         await self.expect_one_warning("commit before the handler returns")
+
+    async def test_sent_write_after_a_commit_is_warned_of(self) -> None:
+        for first in ([self.add, Session.commit], [self.write_on_connection], [self.insert, commit_and_chain]):
+            for second in ([self.insert], [self.add, Session.flush]):
+                with self.subTest(steps=[step.__name__ for step in first + second]):
+                    self.serve(first + second, [fail_commit])
+                    with self.assertLogs("payonce", "WARNING") as logs:
+                        await self.expect("500", "201 replay", writes=1)
+                    self.assertIn("is stored before its transaction commits", logs.output[0])
+                    await self.guard.close()
 
     async def test_commit_after_sending_is_warned_of(self) -> None:
         self.commit_last(holds_response=False)
