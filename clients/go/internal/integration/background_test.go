@@ -189,8 +189,9 @@ func TestRowsThatTheCommitClosesAreLogged(t *testing.T) {
 	f.expect(f.serve(func(ctx context.Context) error {
 		f.insert(ctx)
 		go func() {
-			rows := must(guard.FromContext(ctx).SQL.QueryContext(ctx, "SELECT generate_series(1, 3)"))
-			defer func() { _, _ = rows.Err(), rows.Close() }()
+			tx := guard.FromContext(ctx).SQL
+			rows := must(tx.QueryContext(ctx, "SELECT generate_series(1, 3)")) //nolint:rowserrcheck // left open
+			defer func() { _ = rows.Close() }()
 			rows.Next()
 			close(opened)
 			<-t.Context().Done()
