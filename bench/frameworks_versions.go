@@ -14,9 +14,9 @@ import (
 )
 
 // comparedVersion is the version of comparedRelease.
-const comparedVersion = "0.8.0"
+const comparedVersion = "0.9.0"
 
-var comparedRelease = upgrade.Releases[7]
+var comparedRelease = upgrade.Releases[8]
 
 // packageVersion is one version of the packages, with a database that has that version's SQL.
 type packageVersion struct {

@@ -36,15 +36,7 @@ const (
 // measureInstructions counts the CPU instructions that PostgreSQL runs for a request, from reading its statements to
 // committing them. Unlike a duration, this count is reproducible on a busy machine.
 func measureInstructions(ctx context.Context, s *suite.Suite) error {
-	const current, release = "bench_instructions", "bench_instructions_release"
-	counter, err := s.Postgres.StartCounter(ctx, func(server *benchdb.Server) error {
-		db, err := server.Database(ctx, current)
-		if err != nil {
-			return err
-		}
-		_, err = installRelease(ctx, server, release)
-		return errors.Join(err, db.Exec(ctx, appTables))
-	})
+	counter, current, release, err := startCounter(ctx, s)
 	if err != nil {
 		return err
 	}
@@ -55,12 +47,12 @@ func measureInstructions(ctx context.Context, s *suite.Suite) error {
 	var guarded, released, floor []float64
 	var counting errgroup.Group
 	counting.Go(func() (err error) {
-		released, err = countWorkloads(ctx, counter, counter.Find(release), send)
+		released, err = countWorkloads(ctx, counter, release, workloads, send)
 		return err
 	})
 	counting.Go(func() (err error) {
-		if guarded, err = countWorkloads(ctx, counter, counter.Find(current), send); err == nil {
-			floor, err = countWorkloads(ctx, counter, counter.Find(current), workload.callFloor)
+		if guarded, err = countWorkloads(ctx, counter, current, workloads, send); err == nil {
+			floor, err = countWorkloads(ctx, counter, current, workloads, workload.callFloor)
 		}
 		return err
 	})
@@ -68,32 +60,64 @@ func measureInstructions(ctx context.Context, s *suite.Suite) error {
 		return err
 	}
 	for i, w := range workloads {
-		record := func(column string, value float64, unit string) {
-			s.Record(report.Figure{Experiment: "instructions", Name: w.Name, Column: column, Value: value, Unit: unit})
-		}
-		record(columnGuard, guarded[i], "")
-		record(columnRelease, released[i], "")
-		record(columnFloor, floor[i], "")
-		record(columnPerRelease, guarded[i]/released[i], "×")
-		record(columnPerFloor, guarded[i]/floor[i], "×")
+		recordInstructions(s, "instructions", w.Name, guarded[i], released[i])
+		recordFloor(s, "instructions", w.Name, guarded[i], floor[i])
 	}
 	return nil
 }
 
-// countWorkloads returns the instructions for one request of each workload.
-func countWorkloads(
-	ctx context.Context, counter *benchdb.Counter, db *benchdb.DB,
-	send func(workload, context.Context, *pgxpool.Pool, uuid.UUID) error,
-) ([]float64, error) {
+// startCounter starts PostgreSQL under Valgrind, with a database of today's code and one of comparedRelease.
+func startCounter(ctx context.Context, s *suite.Suite) (c *benchdb.Counter, current, release *benchdb.DB, err error) {
+	const currentName, releaseName = "bench_instructions", "bench_instructions_release"
+	c, err = s.Postgres.StartCounter(ctx, func(server *benchdb.Server) error {
+		db, err := server.Database(ctx, currentName)
+		if err != nil {
+			return err
+		}
+		_, err = installRelease(ctx, server, releaseName)
+		return errors.Join(err, db.Exec(ctx, appTables))
+	})
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	return c, c.Find(currentName), c.Find(releaseName), nil
+}
+
+func recordInstructions(s *suite.Suite, experiment, name string, current, released float64) {
+	s.Record(report.Figure{Experiment: experiment, Name: name, Column: columnGuard, Value: current})
+	s.Record(report.Figure{Experiment: experiment, Name: name, Column: columnRelease, Value: released})
+	s.Record(report.Figure{
+		Experiment: experiment, Name: name, Column: columnPerRelease, Value: current / released, Unit: "×",
+	})
+}
+
+func recordFloor(s *suite.Suite, experiment, name string, current, floor float64) {
+	s.Record(report.Figure{Experiment: experiment, Name: name, Column: columnFloor, Value: floor})
+	s.Record(report.Figure{Experiment: experiment, Name: name, Column: columnPerFloor, Value: current / floor, Unit: "×"})
+}
+
+// openSingle opens a pool in which one backend does all the work, and no ping adds to it.
+func openSingle(ctx context.Context, db *benchdb.DB) (*pgxpool.Pool, error) {
 	config, err := pgxpool.ParseConfig(db.AppURL)
 	if err != nil {
 		return nil, fmt.Errorf("read the URL of database %s: %w", db.Name, err)
 	}
-	// One backend does all the work, and no ping adds to its count.
 	config.MaxConns, config.ShouldPing = 1, func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 	pool, err := pgxpool.NewWithConfig(ctx, config)
 	if err != nil {
 		return nil, fmt.Errorf("connect to database %s: %w", db.Name, err)
+	}
+	return pool, nil
+}
+
+// countWorkloads returns the instructions for one request of each workload.
+func countWorkloads(
+	ctx context.Context, counter *benchdb.Counter, db *benchdb.DB, workloads []workload,
+	send func(workload, context.Context, *pgxpool.Pool, uuid.UUID) error,
+) ([]float64, error) {
+	pool, err := openSingle(ctx, db)
+	if err != nil {
+		return nil, err
 	}
 	defer pool.Close()
 	var counts []float64
@@ -122,12 +146,9 @@ func countWorkloads(
 	return counts, nil
 }
 
-// checkInstructions returns an error if the guard needs more instructions than allowedGrowth permits, compared with
-// the stored run. It does nothing if this run skipped the instructions experiment.
+// checkInstructions returns an error if a request or a whole order needs more instructions than allowedGrowth permits,
+// compared with the stored run.
 func checkInstructions(ctx context.Context, result *report.Result) error {
-	if _, counted := result.Parts["instructions"]; !counted {
-		return nil
-	}
 	root, err := findRoot(ctx)
 	if err != nil {
 		return err
@@ -139,17 +160,19 @@ func checkInstructions(ctx context.Context, result *report.Result) error {
 	return compareInstructions(stored, result)
 }
 
+// compareInstructions compares each ratio to a floor that the result has.
 func compareInstructions(stored, result *report.Result) (failures error) {
-	const advice = "run `go run ./bench run --only instructions --update` and `go run ./bench render`"
-	for _, w := range workloads {
-		before, hasBefore := stored.Figure("instructions", w.Name, columnPerFloor)
-		now, hasNow := result.Figure("instructions", w.Name, columnPerFloor)
-		switch {
-		case !hasBefore || !hasNow:
-			return fmt.Errorf("a run lacks the instructions of a %s: %s", w.Name, advice)
-		case now.Value > before.Value*allowedGrowth:
-			failures = errors.Join(failures, fmt.Errorf("the ratio of a %s to its floor has grown by more than a tenth, from %s to %s; if that is intended, %s",
-				w.Name, before, now, advice))
+	for _, now := range result.Figures {
+		if now.Column != columnPerFloor {
+			continue
+		}
+		advice := "run `go run ./bench run --only " + now.Experiment + " --update` and `go run ./bench render`"
+		if before, ok := stored.Figure(now.Experiment, now.Name, now.Column); !ok {
+			failures = errors.Join(failures, fmt.Errorf("the stored run lacks the instructions of a %s: %s", now.Name, advice))
+		} else if now.Value > before.Value*allowedGrowth {
+			failures = errors.Join(failures, fmt.Errorf(
+				"the ratio of a %s to its floor has grown by more than a tenth, from %s to %s; if that is intended, %s",
+				now.Name, before, now, advice))
 		}
 	}
 	return failures

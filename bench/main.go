@@ -34,6 +34,7 @@ type experiment struct {
 func experiments() []experiment {
 	return []experiment{
 		{"instructions", "instructions that PostgreSQL runs for each kind of request", measureInstructions, comparedVersion},
+		{"order", "PostgreSQL's instructions and CPU time for a whole paid order", measureOrder, comparedVersion},
 		{"latency", "latency that the SQL calls, the proxy and the payment API add", measureLatency, comparedVersion},
 		{"frameworks", "latency that the packages and other libraries add in six apps", measureFrameworks, comparedVersion},
 		{"distant", "the same with 1 ms more for each round trip and flush; counts both", measureDistant, ""},

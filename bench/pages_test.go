@@ -124,10 +124,11 @@ func TestARatioToTheFloorMayGrowByATenth(t *testing.T) {
 		for _, w := range workloads {
 			r.Figures = append(r.Figures, report.Figure{Experiment: "instructions", Name: w.Name, Column: columnPerFloor, Value: 2})
 		}
-		r.Figures[len(workloads)-1].Value = last
+		r.Figures = append(r.Figures,
+			report.Figure{Experiment: "order", Name: figureWholeOrder, Column: columnPerFloor, Value: last})
 		return r
 	}
 	require.NoError(t, compareInstructions(withRatio(2), withRatio(2.19)))
-	require.ErrorContains(t, compareInstructions(withRatio(2), withRatio(2.21)), "charge through the payment API to its floor has grown")
+	require.ErrorContains(t, compareInstructions(withRatio(2), withRatio(2.21)), "whole paid order to its floor has grown")
 	require.ErrorContains(t, compareInstructions(&report.Result{}, withRatio(2)), "lacks the instructions")
 }

@@ -21,7 +21,6 @@ import (
 const (
 	providerLatency = 200 * time.Millisecond
 	shopLatency     = 200 * time.Millisecond
-	initialStock    = 100_000_000
 	webhookSecret   = "whsec_YmVuY2htYXJrLWJlbmNobWFyay1iZW5jaG1hcmstMDA=" //nolint:gosec // of the simulated shop
 )
 

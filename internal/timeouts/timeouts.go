@@ -15,5 +15,5 @@ func Scale(limit time.Duration) time.Duration {
 }
 
 // SetFactor makes Scale multiply every limit in this process by n, and returns the previous factor.
-// Only tests call it.
+// Only tests and the benchmark call it.
 func SetFactor(n int64) int64 { return factor.Swap(n) }
