@@ -115,7 +115,7 @@ func (r *resultRow) result() Result {
 	return result
 }
 
-// newCharge builds the Movement for the first charge of a new order. start_charge does not return that row, so it is
+// newCharge builds the Movement for an order's first charge. start_charge does not return that row, so it is
 // built from the call's parameters.
 func (r *resultRow) newCharge(p startChargeParams, metadata map[string]string) Movement {
 	charge := Movement{

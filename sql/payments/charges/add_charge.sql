@@ -29,30 +29,33 @@ BEGIN
         RETURN payments.reject_request(p_request => p_request, p_outcome => 'out_of_stock', p_attempt => NULL);
     END IF;
 
+    -- Do not count a charge whose reference release 0.8.0 gave to another. That would leave a gap for recovery.
+    SELECT 1 + count(*)::int,
+           1 + (count(*) FILTER (WHERE m.provider = p_request.provider AND m.account = p_request.account AND m.origin <> 'external'
+                                       AND (m.unused AND m.number = m.movement_id) IS NOT TRUE))::int
+      INTO v_attempt, v_ordinal
+      FROM payments.movements AS m
+     WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id AND m.kind = 'charge';
+
     -- Reuse a recent attempt that was never applied. If its earlier request arrives after all, the provider sees the same
     -- reference twice and charges once. The age limits exist because a provider may forget a reference.
-    SELECT * INTO v_row
-      FROM payments.movements AS m
-     WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id
-       -- IS TRUE keeps the planner from using an index for these conditions. A plan that was cached while the table
-       -- was small could otherwise scan an index that later holds every charge.
-       AND (m.kind = 'charge' AND m.failure_kind = 'unsent' AND m.number IS NOT NULL AND m.created_at > v_now - interval '12 hours') IS TRUE
-       AND NOT m.spent AND m.updated_at > v_now - interval '1 hour'
-       AND (m.provider, m.account, m.method, m.parameter_hash) = (p_request.provider, p_request.account, p_request.method, p_request.parameter_hash)
-       AND payments.leaves_time_to_pay(p_charge => ROW(m.*), p_order => p_order, p_request => p_request, p_now => v_now)
-     ORDER BY m.updated_at DESC
-     LIMIT 1;
-    IF FOUND THEN
+    IF v_attempt > 1 THEN
+        SELECT * INTO v_row
+          FROM payments.movements AS m
+         WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id
+           -- IS TRUE keeps the planner from using an index for these conditions. A plan that was cached while the table
+           -- was small could otherwise scan an index that later holds every charge.
+           AND (m.kind = 'charge' AND m.failure_kind = 'unsent' AND m.number IS NOT NULL AND m.created_at > v_now - interval '12 hours') IS TRUE
+           AND NOT m.spent AND m.updated_at > v_now - interval '1 hour'
+           AND (m.provider, m.account, m.method, m.parameter_hash) = (p_request.provider, p_request.account, p_request.method, p_request.parameter_hash)
+           AND payments.leaves_time_to_pay(p_charge => ROW(m.*), p_order => p_order, p_request => p_request, p_now => v_now)
+         ORDER BY m.updated_at DESC
+         LIMIT 1;
+    END IF;
+    IF v_row.movement_id IS NOT NULL THEN
         v_row := payments.resume_movement(p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease, p_request => p_request);
     ELSE
         v_expiry := CASE WHEN p_order.explicit_expiry THEN p_order.expires_at ELSE p_request.payable_until END;
-        -- Do not count a charge whose reference release 0.8.0 gave to another. That would leave a gap for recovery.
-        SELECT 1 + count(*)::int,
-               1 + (count(*) FILTER (WHERE m.provider = p_request.provider AND m.account = p_request.account AND m.origin <> 'external'
-                                           AND (m.unused AND m.number = m.movement_id) IS NOT TRUE))::int
-          INTO v_attempt, v_ordinal
-          FROM payments.movements AS m
-         WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id AND m.kind = 'charge';
         v_number := CASE WHEN v_ordinal = 1 OR p_request.number = p_request.movement_id THEN p_request.number END;
         FOR v_next IN v_ordinal..v_ordinal + 9 LOOP
             v_number := coalesce(v_number, payments.derive_reference(p_stem => p_stem, p_charge_id => p_request.movement_id, p_ordinal => v_next));
@@ -79,6 +82,11 @@ BEGIN
            lane = regexp_replace(replace(o.lane, ' ' || v_row.provider, ''), '^[a-z_]+', 'paid')
                   || ' ' || v_row.provider
      WHERE o.merchant = p_order.merchant AND o.order_id = p_order.order_id AND o.open_charge_id IS DISTINCT FROM v_row.movement_id;
+    IF v_attempt = 1 THEN
+        -- As for a new order, the server builds the first charge from its own request, so the row is not returned.
+        RETURN ROW('claimed', p_request.fence, false, NULL, NULL, NULL, NULL, true, v_number, v_now, v_expiry,
+                   NULL, NULL, true)::payments.movement_result;
+    END IF;
     RETURN payments.build_result(p_outcome => 'claimed', p_fence => p_request.fence, p_attempt => v_row);
 END;
 $function$;

@@ -47,34 +47,38 @@ BEGIN
     v_now := clock_timestamp();
     v_is_over := v_order.cancelled_at IS NOT NULL OR (v_order.expires_at <= v_now) IS TRUE;
 
-    -- This request may be a retry whose response was never stored or has expired. If so, it may have to continue the
-    -- attempt that its key started earlier, instead of starting a new one. Look for that attempt.
-    SELECT * INTO v_row
-      FROM payments.movements AS m
-     WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge'
-       AND (m.idempotency_key = p_request.idempotency_key
-            OR m.origin = 'adopted' AND right(m.movement_id, 14) = right(p_request.movement_id, 14))
-       AND (m.movement_id = v_order.paid_charge_id
-            OR v_order.paid_charge_id IS NULL
-               AND (p_recovered AND m.failure_kind IS DISTINCT FROM 'unsent'
-                    OR m.status IN ('processing', 'in_doubt') AND m.provider = p_request.provider AND m.method = p_request.method))
-     ORDER BY m.status IN ('processing', 'in_doubt') DESC, m.created_at DESC
-     LIMIT 1;
-    IF FOUND AND v_order.amount = p_request.amount AND v_order.currency = p_request.currency THEN
-        PERFORM payments.mark_claim(p_request => p_request);
-        RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease);
-    END IF;
+    -- Most orders have no attempt yet. This check costs far less than the two sorted searches that it saves.
+    PERFORM 1 FROM payments.movements AS m WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id;
+    IF FOUND THEN
+        -- This request may be a retry whose response was never stored or has expired. If so, it may have to continue the
+        -- attempt that its key started earlier, instead of starting a new one. Look for that attempt.
+        SELECT * INTO v_row
+          FROM payments.movements AS m
+         WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id AND m.kind = 'charge'
+           AND (m.idempotency_key = p_request.idempotency_key
+                OR m.origin = 'adopted' AND right(m.movement_id, 14) = right(p_request.movement_id, 14))
+           AND (m.movement_id = v_order.paid_charge_id
+                OR v_order.paid_charge_id IS NULL
+                   AND (p_recovered AND m.failure_kind IS DISTINCT FROM 'unsent'
+                        OR m.status IN ('processing', 'in_doubt') AND m.provider = p_request.provider AND m.method = p_request.method))
+         ORDER BY m.status IN ('processing', 'in_doubt') DESC, m.created_at DESC
+         LIMIT 1;
+        IF FOUND AND v_order.amount = p_request.amount AND v_order.currency = p_request.currency THEN
+            PERFORM payments.mark_claim(p_request => p_request);
+            RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => p_request.fence, p_lease => p_lease);
+        END IF;
 
-    -- Choose the existing charge that decide_charge must consider. Prefer the charge that paid the order, then one
-    -- that may be moving money (blocks_order), then the order's open charge (open_charge_id). If the order is
-    -- cancelled or expired, any unfinished charge qualifies too, even one that the buyer has abandoned.
-    SELECT * INTO v_row
-      FROM payments.movements AS m
-     WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id
-       AND (m.movement_id IN (v_order.paid_charge_id, v_order.open_charge_id) OR payments.blocks_order(p_charge => ROW(m.*))
-            OR (v_is_over AND m.kind = 'charge' AND m.status IN ('processing', 'pending', 'in_doubt')) IS TRUE)
-     ORDER BY m.status = 'succeeded' DESC, payments.blocks_order(p_charge => ROW(m.*)) DESC, m.status = 'failed'
-     LIMIT 1;
+        -- Choose the existing charge that decide_charge must consider. Prefer the charge that paid the order, then one
+        -- that may be moving money (blocks_order), then the order's open charge (open_charge_id). If the order is
+        -- cancelled or expired, any unfinished charge qualifies too, even one that the buyer has abandoned.
+        SELECT * INTO v_row
+          FROM payments.movements AS m
+         WHERE m.merchant = v_order.merchant AND m.order_id = v_order.order_id
+           AND (m.movement_id IN (v_order.paid_charge_id, v_order.open_charge_id) OR payments.blocks_order(p_charge => ROW(m.*))
+                OR (v_is_over AND m.kind = 'charge' AND m.status IN ('processing', 'pending', 'in_doubt')) IS TRUE)
+         ORDER BY m.status = 'succeeded' DESC, payments.blocks_order(p_charge => ROW(m.*)) DESC, m.status = 'failed'
+         LIMIT 1;
+    END IF;
     IF p_request.direct THEN
         v_may_repeat := payments.may_repeat_lost_debit(p_request => p_request);
         SELECT * INTO v_page
