@@ -7,13 +7,30 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET enable_sort = off
 SET jit = off
 AS $function$
 -- @plpgsql_check_options: performance_warnings = off, security_warnings = off
 DECLARE
     v_now   timestamptz := clock_timestamp();
-    v_found text[];
+    v_found text[] := ARRAY[]::text[];
+    v_name  text;
+    v_due   timestamptz;
 BEGIN
+    -- Every event wakes this poll, and EXECUTE plans its query each time. So only the poll of a Citus worker, which has
+    -- to name that worker's shards, uses EXECUTE.
+    WHILE p_node = '' LOOP
+        SELECT e.merchant, e.due_at INTO v_name, v_due
+          FROM payments.outbox AS e
+         WHERE e.delivered_at IS NULL AND e.withdrawn_at IS NULL AND e.merchant >= coalesce(v_name || chr(1), '')
+         ORDER BY e.merchant, e.due_at
+         LIMIT 1;
+        IF NOT FOUND THEN
+            RETURN v_found;
+        ELSIF v_due <= v_now THEN
+            v_found := v_found || v_name;
+        END IF;
+    END LOOP;
     EXECUTE format($query$
         WITH RECURSIVE pending (merchant, due_at) AS (
             SELECT NULL::text COLLATE "C", NULL::timestamptz
