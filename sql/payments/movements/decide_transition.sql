@@ -1,7 +1,7 @@
 -- Looks up an attempt's next state in list_transitions. This function reads and writes no table.
 --
--- Every change of a stored movement's status is decided here, except in the fast path of finish_attempt. A test checks
--- that the fast path gives the same results.
+-- Every change of a stored movement's status is decided here, except in the fast paths of finish_attempt and
+-- apply_webhook. Tests check that they give the same results.
 CREATE OR REPLACE FUNCTION payments.decide_transition(p_attempt payments.movements, p_evidence payments.evidence, p_now timestamptz)
 RETURNS payments.movements
 LANGUAGE plpgsql

@@ -21,6 +21,10 @@ SET enable_seqscan = off
 SET lock_timeout = '2s'
 AS $function$
 DECLARE
+    -- A webhook with any other field takes the general path, so a new field of payments.evidence is never overlooked.
+    c_plain    CONSTANT text[] :=
+        '{provider,account,number,trade_no,mark,order_id,amount,currency,other_amount,other_currency,paid_at,code,
+          other_ids}'::text[];
     v_evidence payments.evidence := jsonb_populate_record(NULL::payments.evidence, '{"account": ""}' || p_evidence);
     -- Providers' event IDs are unique per account only.
     v_key      text := p_event_key || coalesce('@' || left(md5(nullif(v_evidence.account, '')), 16), '');
@@ -73,7 +77,16 @@ BEGIN
                       AND payments.owns_charge_id(p_charge_id => v_evidence.mark, p_prefix => p_prefix, p_order_id => v_evidence.order_id);
     ELSE
         PERFORM 1 FROM payments.orders AS o WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id FOR NO KEY UPDATE;
-        v_effect := payments.apply_event(p_event_key => v_key, p_event => p_event, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
+        IF p_event = 'paid' AND p_evidence - c_plain = '{}' THEN
+            IF payments.apply_plain_payment(p_event_key => v_key, p_charge => v_charge, p_evidence => v_evidence,
+                                            p_auto_refund => p_auto_refund) THEN
+                v_effect := 'applied';
+            END IF;
+        END IF;
+        IF v_effect IS NULL THEN
+            v_effect := payments.apply_event(p_event_key => v_key, p_event => p_event, p_evidence => v_evidence,
+                                             p_auto_refund => p_auto_refund);
+        END IF;
     END IF;
 
     -- In two situations, release the de-duplication key, so that the next delivery is not dropped as a duplicate:
