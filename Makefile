@@ -35,6 +35,17 @@ test: ## Test the guard's SQL, the payment API, the adapters and the migrations;
 	@scripts/check-go.sh
 	@scripts/test.sh fast
 
+# Flags for `make overhead`. The assignment keeps the environment from choosing a database.
+OVERHEAD :=
+
+# It builds with the flags of `make run`, to share Go's build cache.
+.PHONY: overhead
+overhead: ## Measure in a minute how much latency the guard adds here; needs only Go and PostgreSQL
+	@scripts/check-go.sh
+	@$(if $(findstring --database-url,$(value OVERHEAD)),,PAYONCE_DATABASE_URL= scripts/install-postgres.sh >&2)
+	@echo "Building the benchmark. The first time, this takes a few minutes." >&2
+	@CGO_ENABLED=0 go run -trimpath ./bench overhead $(value OVERHEAD)
+
 .PHONY: test-all
 test-all: test test-unit test-slow test-nightly test-pooler matrix simulate test-race ## Run all tests except on Docker and Citus, and install what they need
 	@scripts/test.sh other-race

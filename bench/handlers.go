@@ -33,6 +33,14 @@ const (
 	releaseVariable  = "PAYONCE_BENCH_RELEASE_DATABASE"
 )
 
+// modeVariable is empty for the suite, whose handlers have the pools of a real server. With either mode, they open only
+// the connections that one client needs. modeGuard also leaves out the payment API.
+const (
+	modeVariable = "PAYONCE_BENCH_MODE"
+	modeSmall    = "small"
+	modeGuard    = "guard"
+)
+
 // instant is a provider that accepts every payment without delay.
 type instant struct{ psp.Provider }
 
@@ -55,18 +63,13 @@ type handlers struct {
 	*harness
 }
 
-// findHandlerPrograms returns this program, and builds the benchmark of comparedRelease. The handlers of that one run
-// the release's own Go code.
-func findHandlerPrograms(ctx context.Context) (current, released string, err error) {
-	if current, err = os.Executable(); err != nil {
-		return "", "", fmt.Errorf("find this program: %w", err)
-	}
+// buildReleasedHandlers builds the benchmark of comparedRelease, whose handlers run the release's own Go code.
+func buildReleasedHandlers(ctx context.Context) (string, error) {
 	folder, err := comparedRelease.Build(ctx)
 	if err != nil {
-		return "", "", err
+		return "", err
 	}
-	released, err = buildProgram(ctx, "released-bench", filepath.Join(folder, "sources"), "./bench")
-	return current, released, err
+	return buildProgram(ctx, "released-bench", filepath.Join(folder, "sources"), "./bench")
 }
 
 func startHandlers(ctx context.Context, program, databaseURL string, environment ...string) (*handlers, error) {
@@ -112,29 +115,17 @@ func newHandlers() *cobra.Command {
 
 // serveHandlers prints its address, and serves until the input stream is closed.
 func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out io.Writer) error {
-	db := &benchdb.DB{AppURL: databaseURL}
-	guarded, err := db.Pool(ctx, postgres.DefaultPoolSize())
-	if err != nil {
-		return err
+	mode := os.Getenv(modeVariable)
+	options := benchdb.PoolOptions{Size: postgres.DefaultPoolSize(), GuardOnly: mode == modeGuard}
+	if mode != "" {
+		options.Size = 2
 	}
-	defer guarded.Close()
-	plain, err := db.Pool(ctx, postgres.DefaultPoolSize())
+	plain, err := benchdb.OpenPool(ctx, databaseURL, options)
 	if err != nil {
 		return err
 	}
 	defer plain.Close()
-	// Write the log to the null device instead of turning it off, because logging is part of a real server's cost.
-	nowhere, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
-	if err != nil {
-		return fmt.Errorf("open a log: %w", err)
-	}
-	defer func() { _ = nowhere.Close() }()
-	log := slog.New(httpserver.LogHandler(slog.NewJSONHandler(nowhere, nil)))
-	service, err := payments.New(guarded, []psp.Provider{instant{}}, payments.DefaultConfig(), log)
-	if err != nil {
-		return err
-	}
-	routes := http.NewServeMux()
+	routes, halt := http.NewServeMux(), func() {}
 	addSQLRoutes(routes, plain)
 	for path, url := range map[string]string{pairPath: databaseURL, releasedPairPath: os.Getenv(releaseVariable)} {
 		if url == "" {
@@ -147,7 +138,26 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 		defer pool.Close()
 		routes.Handle("POST "+path, servePair(pool))
 	}
-	routes.Handle("/", api.New(service, apikeys.NewAuthenticator(guarded), log))
+	if !options.GuardOnly {
+		guarded, err := benchdb.OpenPool(ctx, databaseURL, options)
+		if err != nil {
+			return err
+		}
+		defer guarded.Close()
+		// Write the log to the null device instead of turning it off, because logging is part of a real server's cost.
+		nowhere, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+		if err != nil {
+			return fmt.Errorf("open a log: %w", err)
+		}
+		defer func() { _ = nowhere.Close() }()
+		log := slog.New(httpserver.LogHandler(slog.NewJSONHandler(nowhere, nil)))
+		service, err := payments.New(guarded, []psp.Provider{instant{}}, payments.DefaultConfig(), log)
+		if err != nil {
+			return err
+		}
+		routes.Handle("/", api.New(service, apikeys.NewAuthenticator(guarded), log))
+		halt = service.Halt
+	}
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
 		return fmt.Errorf("listen: %w", err)
@@ -163,5 +173,5 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 	}()
 	// Serve in the same way as payonce serve, including its garbage collection settings.
 	server := &http.Server{Handler: routes, ReadHeaderTimeout: 10 * time.Second}
-	return httpserver.Serve(ctx, listener, server, httpserver.Shutdown{Drain: func() {}, Timeout: 10 * time.Second, Halt: service.Halt})
+	return httpserver.Serve(ctx, listener, server, httpserver.Shutdown{Drain: func() {}, Timeout: 10 * time.Second, Halt: halt})
 }

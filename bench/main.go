@@ -51,7 +51,7 @@ func main() {
 	root := &cobra.Command{
 		Use: "bench", Short: "Measure what the guard costs", SilenceUsage: true, SilenceErrors: true,
 	}
-	root.AddCommand(newRun(), newQuick(), newRender(), newTables(), newHandlers())
+	root.AddCommand(newOverhead(), newRun(), newQuick(), newRender(), newTables(), newHandlers())
 	if err := root.ExecuteContext(ctx); err != nil {
 		_, _ = fmt.Fprintln(os.Stderr, "bench:", err)
 		stop()
@@ -155,6 +155,9 @@ func (o *runOptions) measure(ctx context.Context, s *suite.Suite) error {
 			continue
 		}
 		s.Step("%s: %s", e.name, e.what)
+		if !hasRelease(ctx) {
+			e.release = ""
+		}
 		err := s.Measure(ctx, e.name, e.release, e.measure)
 		if err == nil && folder != "" {
 			err = s.Result.Save(folder)

@@ -19,6 +19,8 @@ type pace struct {
 	// seconds is how long each operation is measured in one round.
 	seconds float64
 	rounds  int
+	// afterRound, if set, reports progress.
+	afterRound func()
 }
 
 var (
@@ -56,6 +58,9 @@ func (p pace) measure(ctx context.Context, s *suite.Suite, experiment string, gr
 			for i, op := range group {
 				samples[op] = append(samples[op], round[i])
 			}
+		}
+		if p.afterRound != nil {
+			p.afterRound()
 		}
 	}
 	for _, op := range ops {

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
+	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
@@ -41,8 +42,10 @@ func createTwins(ctx context.Context, s *suite.Suite) (t twins, err error) {
 	return t, errors.Join(storeAPIKey(ctx, t.guarded), storeAPIKey(ctx, t.keyless), t.keyless.Exec(ctx, skipKeySQL))
 }
 
-// check verifies that both twins stored every charge whole, and that only one stored its key.
-func (t twins) check(ctx context.Context, guarded, keyless int64) error {
+// checkOperations verifies that both twins stored every charge whole, and that only one stored its key.
+func (t twins) checkOperations(ctx context.Context, ops []*load.Op) error {
+	guarded := countCalls(ops, nameOperation(wayShare, routeNewKey))
+	keyless := countCalls(ops, nameOperation(wayShare, routeUnguarded))
 	list := func(charges, keys int64) []rowCount {
 		return []rowCount{
 			{"completed keys", completedKeys, keys}, {"keys", "guard.idempotency_keys", keys},

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/bench/internal/guardops"
+	"github.com/payonce/payonce/bench/internal/textbook"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 )
@@ -37,10 +38,23 @@ func addSQLRoutes(routes *http.ServeMux, pool *pgxpool.Pool) {
 		w.WriteHeader(http.StatusNoContent)
 		return nil
 	})
-	handle(routeNewKey, func(w http.ResponseWriter, r *http.Request, key string, body []byte) error {
+	describe := func(key string, body []byte) guard.Request {
 		hash := sha256.Sum256(body)
-		request := guard.Request{Scope: "sql", Key: key, Path: "POST /capture", Hash: hash[:]}
-		attempt := guard.Attempt{Request: request, Lease: guardops.Lease, TTL: guardops.TTL}
+		return guard.Request{Scope: "sql", Key: key, Path: "POST /capture", Hash: hash[:]}
+	}
+	handle(routeTextbookSQL, func(w http.ResponseWriter, r *http.Request, key string, body []byte) error {
+		request, response := describe(key, body), guard.Response{Status: http.StatusNoContent}
+		if err := textbook.Claim(r.Context(), pool, request); err != nil {
+			return err
+		}
+		if err := textbook.StoreResponse(r.Context(), pool, request, response); err != nil {
+			return err
+		}
+		w.WriteHeader(response.Status)
+		return nil
+	})
+	handle(routeNewKey, func(w http.ResponseWriter, r *http.Request, key string, body []byte) error {
+		attempt := guard.Attempt{Request: describe(key, body), Lease: guardops.Lease, TTL: guardops.TTL}
 		result, err := attempt.Open(r.Context(), pool)
 		if err == nil && result.Outcome == guard.Claimed {
 			result, err = attempt.Store(r.Context(), pool, guard.Response{Status: http.StatusNoContent})

@@ -3,9 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"sync"
 
 	"github.com/google/uuid"
@@ -33,6 +33,8 @@ const (
 	routeNewKey    = "new key"
 	routeReplay    = "replay"
 	routeReleased  = releasedPrefix + routeNewKey
+	// routeTextbookSQL is the guard that a reader would write by hand: a SELECT, an INSERT and an UPDATE.
+	routeTextbookSQL = "textbook SQL"
 )
 
 // usage is one way of using the guard without a package.
@@ -73,40 +75,51 @@ func (u usage) compare(route string) comparison {
 // routePaths maps each route to its URL path in addSQLRoutes. The fulltable experiment also sends requests to
 // /unguarded and /capture in the Go app of tests/packages/conformance, so these two paths must match that app's.
 var routePaths = map[string]string{
-	routeUnguarded: "/unguarded", routeFloor: "/floor", routeNewKey: "/capture",
+	routeUnguarded: "/unguarded", routeFloor: "/floor", routeNewKey: "/capture", routeTextbookSQL: "/textbook",
 }
 
 // nameRatio names the p50 that u adds, divided by what it added in comparedRelease.
 func (u usage) nameRatio() string { return u.Name + ": added p50 / release" }
 
-// listOperations returns the operations to measure for u. They send their requests to the servers of f.
+// listOperations returns the operations to measure for u. They send their requests to the servers of f. Operations
+// whose server f lacks are left out.
 func (u usage) listOperations(f *fleet) (ops []*load.Op) {
-	add := func(route string, call load.Call) { ops = append(ops, load.NewOp(nameOperation(u.Name, route), call)) }
+	add := func(route string, server *harness, path string) {
+		switch {
+		case server == nil:
+		case path == chargesPath:
+			ops = append(ops, load.NewOp(nameOperation(u.Name, route), server.postNew(path, body)))
+		default:
+			ops = append(ops, load.NewOp(nameOperation(u.Name, route), server.postNewKey(path)))
+		}
+	}
 	h, rival := f.clients[u.Name], f.clients[rivalPrefix+u.Name]
 	switch u.Name {
 	case waySQL:
-		for _, route := range []string{routeUnguarded, routeFloor, routeNewKey} {
-			add(route, h.postNewKey(routePaths[route]))
+		for _, route := range []string{routeUnguarded, routeFloor, routeTextbookSQL, routeNewKey} {
+			add(route, h, routePaths[route])
 		}
-		add(releasedPrefix+routeUnguarded, rival.postNewKey(routePaths[routeUnguarded]))
-		add(routeReleased, rival.postNewKey(routePaths[routeNewKey]))
+		add(releasedPrefix+routeUnguarded, rival, routePaths[routeUnguarded])
+		add(routeReleased, rival, routePaths[routeNewKey])
 	case wayPair:
-		add(routeNewKey, h.postNewKey(pairPath))
-		add(routeReleased, h.postNewKey(releasedPairPath))
+		add(routeNewKey, h, pairPath)
+		add(routeReleased, rival, releasedPairPath)
 	case wayProxy:
-		add(routeUnguarded, h.postNewKey("/off"))
-		add(routeNewKey, h.postNewKey("/capture"))
-		add(releasedPrefix+routeUnguarded, rival.postNewKey("/off"))
-		add(routeReleased, rival.postNewKey("/capture"))
+		add(routeUnguarded, h, "/off")
+		add(routeNewKey, h, "/capture")
+		add(releasedPrefix+routeUnguarded, rival, "/off")
+		add(routeReleased, rival, "/capture")
 	case wayAPI:
-		add(routeNewKey, h.postNew("/v1/charges", body))
-		add(routeReleased, rival.postNew("/v1/charges", body))
+		add(routeNewKey, h, chargesPath)
+		add(routeReleased, rival, chargesPath)
 	case wayShare:
-		add(routeUnguarded, rival.postNew("/v1/charges", body))
-		add(routeNewKey, h.postNew("/v1/charges", body))
+		add(routeUnguarded, rival, chargesPath)
+		add(routeNewKey, h, chargesPath)
 	}
 	return ops
 }
+
+const chargesPath = "/v1/charges"
 
 func (u usage) prepareReplay(ctx context.Context, h *harness) (*load.Op, error) {
 	path, status := "/capture", http.StatusNoContent
@@ -114,7 +127,7 @@ func (u usage) prepareReplay(ctx context.Context, h *harness) (*load.Op, error) 
 	case wayPair:
 		path = pairPath
 	case wayAPI:
-		path, status = "/v1/charges", http.StatusCreated
+		path, status = chargesPath, http.StatusCreated
 	}
 	return h.prepareReplay(ctx, nameOperation(u.Name, routeReplay), path, status)
 }
@@ -145,40 +158,68 @@ func (h *harness) postNewKey(path string) load.Call {
 // rivalPrefix marks a usage's second server in a fleet: that of comparedRelease, or the twin that skips the key.
 const rivalPrefix = "rival of "
 
-// startFleet starts the proxies and the handlers in parallel. The caller must stop the fleet, even after an error.
+// handlerSet describes one process of handlers, and the ways that it serves.
+type handlerSet struct {
+	program     string
+	db          *benchdb.DB
+	ways        []string
+	environment []string
+}
+
+// listHandlers describes the processes of both twins.
+func (t twins) listHandlers(program string, environment ...string) []handlerSet {
+	return []handlerSet{
+		{program, t.guarded, []string{wayShare}, environment},
+		{program, t.keyless, []string{rivalPrefix + wayShare}, environment},
+	}
+}
+
+// startFleet starts the proxies and the handlers in parallel. release may be nil. The caller must stop the fleet, even
+// after an error.
 func startFleet(ctx context.Context, current, release *installation, t twins) (*fleet, error) {
 	f := &fleet{clients: map[string]*harness{}}
-	program, releasedProgram, err := findHandlerPrograms(ctx)
+	program, err := os.Executable()
 	if err != nil {
-		return f, err
+		return f, fmt.Errorf("find this program: %w", err)
+	}
+	own := handlerSet{program: program, db: current.db, ways: []string{waySQL, wayPair, wayAPI}}
+	sets := t.listHandlers(program)
+	if release != nil {
+		released, err := buildReleasedHandlers(ctx)
+		if err != nil {
+			return f, err
+		}
+		own.ways = append(own.ways, rivalPrefix+wayPair)
+		own.environment = []string{releaseVariable + "=" + release.db.AppURL}
+		sets = append(sets, handlerSet{released, release.db, []string{rivalPrefix + waySQL, rivalPrefix + wayAPI}, nil})
 	}
 	var starting errgroup.Group
 	starting.Go(func() error { // The proxies share their routes file, so they start in turn.
-		return errors.Join(f.startProxy(ctx, wayProxy, current), f.startProxy(ctx, rivalPrefix+wayProxy, release))
+		if err := f.startProxy(ctx, wayProxy, current); err != nil || release == nil {
+			return err
+		}
+		return f.startProxy(ctx, rivalPrefix+wayProxy, release)
 	})
-	for _, h := range []struct {
-		program string
-		db      *benchdb.DB
-		ways    []string
-	}{
-		{program, current.db, []string{waySQL, wayPair, wayAPI}},
-		{releasedProgram, release.db, []string{rivalPrefix + waySQL, rivalPrefix + wayAPI}},
-		{program, t.guarded, []string{wayShare}},
-		{program, t.keyless, []string{rivalPrefix + wayShare}},
-	} {
+	starting.Go(func() error { return f.startHandlerSets(ctx, append(sets, own)) })
+	return f, starting.Wait()
+}
+
+func (f *fleet) startHandlerSets(ctx context.Context, sets []handlerSet) error {
+	var starting errgroup.Group
+	for _, set := range sets {
 		starting.Go(func() error {
-			server, err := startHandlers(ctx, h.program, h.db.AppURL, releaseVariable+"="+release.db.AppURL)
+			server, err := startHandlers(ctx, set.program, set.db.AppURL, set.environment...)
 			if err != nil {
 				return err
 			}
 			stop := sync.OnceFunc(server.stop)
-			for _, way := range h.ways {
+			for _, way := range set.ways {
 				f.add(way, server.harness, stop)
 			}
 			return nil
 		})
 	}
-	return f, starting.Wait()
+	return starting.Wait()
 }
 
 func (f *fleet) startProxy(ctx context.Context, name string, i *installation) error {

@@ -122,6 +122,14 @@ await 'Order "order-1" is paid' cat "$work/run.log" # the shop got the webhook
 bash -ec "$(sed -n '/^make build/p' docs/README.md); payonce version" >/dev/null || fail "the manual's build command"
 make demo >"$work/demo.log" 2>&1 || fail "make demo: $(tail -n 30 "$work/demo.log")"
 stop
+
+# The README's third command, shortened. The environment must not choose its database.
+grep -q '^make overhead ' "$work/1.command" || fail "the README does not print make overhead"
+changes=$(git status --porcelain)
+PAYONCE_DATABASE_URL=unused make overhead OVERHEAD='--scale 0.001' >"$work/overhead" 2>"$work/run.log" ||
+    fail "make overhead"
+grep -qE '^whole charge( +[0-9.-]+){4}  [a-z]' "$work/overhead" || fail "make overhead: $(cat "$work/overhead")"
+[ "$(git status --porcelain)" = "$changes" ] || fail "make overhead changed the checkout"
 scripts/tutorials-check.sh
 
 # tutorials-check.sh has unpacked the release archive, next to a `go` command that always fails.

@@ -32,17 +32,19 @@ func inMemory(dir string) bool {
 
 // Machine describes the machine that the benchmark runs on. It includes no host name or user name.
 func (l *Server) Machine(ctx context.Context) (map[string]string, error) {
-	flush, err := flushTime(l.dir)
-	if err != nil {
-		return nil, err
-	}
 	facts := map[string]string{
 		"os": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version(), "cores": fmt.Sprint(runtime.NumCPU()),
 		"cpu": fromFile("/proc/cpuinfo", `(?m)^model name\s*:\s*(.+)$`), "kernel": fromFile("/proc/version", `^Linux version (\S+)`),
 		"memory": fromFile("/proc/meminfo", `(?m)^MemTotal:\s*(.+)$`),
-		"flush":  fmt.Sprintf("%d µs (median of writing and syncing 8 kB)", flush.Microseconds()),
 	}
-	return facts, l.With(ctx, "postgres", func(conn *pgx.Conn) error {
+	if l.loan == nil {
+		flush, err := flushTime(l.dir)
+		if err != nil {
+			return nil, err
+		}
+		facts["flush"] = fmt.Sprintf("%d µs (median of writing and syncing 8 kB)", flush.Microseconds())
+	}
+	return facts, l.inspect(ctx, func(conn *pgx.Conn) error {
 		var version string
 		if err := conn.QueryRow(ctx, "SELECT pg_catalog.version()").Scan(&version); err != nil {
 			return fmt.Errorf("read the server's version: %w", err)
@@ -55,7 +57,7 @@ func (l *Server) Machine(ctx context.Context) (map[string]string, error) {
 // Settings returns the server's non-default settings, and the settings that make a commit durable.
 func (l *Server) Settings(ctx context.Context) (map[string]string, error) {
 	found := map[string]string{}
-	return found, l.With(ctx, "postgres", func(conn *pgx.Conn) error {
+	return found, l.inspect(ctx, func(conn *pgx.Conn) error {
 		rows, err := conn.Query(ctx, `SELECT name, pg_catalog.current_setting(name) FROM pg_catalog.pg_settings
   WHERE (source IN ('command line', 'configuration file') AND category NOT IN ('File Locations', 'Reporting and Logging / Where to Log'))
         OR name IN ('fsync', 'synchronous_commit', 'full_page_writes', 'wal_sync_method', 'wal_level', 'commit_delay', 'autovacuum')`)

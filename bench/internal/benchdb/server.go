@@ -1,5 +1,5 @@
-// Package benchdb provides the benchmark's environment: a private PostgreSQL server with durable commits, its
-// databases, and a description of the machine.
+// Package benchdb provides the benchmark's environment: a private PostgreSQL server with durable commits or the user's
+// own server, its databases, and a description of the machine.
 package benchdb
 
 import (
@@ -9,16 +9,12 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -45,17 +41,15 @@ func settings() map[string]string {
 	}
 }
 
+// plainWAL is the number of WAL segments that a short run writes, with room to spare.
+const plainWAL = 16
+
 // recycleWAL makes PostgreSQL create WAL segments in advance. A new server creates each 16 MB segment on demand, which
 // blocks all commits for tens of milliseconds. A long-running server does not have those stalls, because it recycles
 // old segments.
 const recycleWAL = `SELECT pg_catalog.pg_logical_emit_message(false, 'bench', ''), pg_catalog.pg_switch_wal()
-  FROM pg_catalog.generate_series(1, 60);
+  FROM pg_catalog.generate_series(1, %d);
 CHECKPOINT`
-
-// mustBe has the settings that durable commits require.
-var mustBe = map[string]string{
-	"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on",
-}
 
 // Server is a running PostgreSQL server.
 type Server struct {
@@ -64,6 +58,10 @@ type Server struct {
 
 	cluster *localpg.Cluster
 	dir     string
+	// isPlain is set if the server has no pg_stat_statements.
+	isPlain bool
+	// loan is set in place of cluster and dir if the server is the user's own.
+	loan *loan
 	// reading is the total CPU time spent inside Server.Work. Server.Work subtracts it from this process's CPU time, so
 	// that measuring does not count as load.
 	reading time.Duration
@@ -72,18 +70,28 @@ type Server struct {
 // Start starts the server, with its files in a new folder below dir. The folder must be on a disk, because flushes cost
 // nothing on an in-memory file system.
 func Start(ctx context.Context, dir string) (*Server, error) {
+	return new(Server).startBelow(ctx, dir, settings(), 60)
+}
+
+// StartPlain is Start for a short run. The server needs no extension, and no more memory than PostgreSQL's default.
+func StartPlain(ctx context.Context, dir string) (*Server, error) {
+	settings := map[string]string{"shared_preload_libraries": "", "min_wal_size": fmt.Sprintf("%dMB", 16*plainWAL)}
+	return (&Server{isPlain: true}).startBelow(ctx, dir, settings, plainWAL)
+}
+
+func (l *Server) startBelow(ctx context.Context, dir string, settings map[string]string, wal int) (*Server, error) {
 	folder, err := os.MkdirTemp(dir, "payonce-bench-")
 	if err != nil {
 		return nil, fmt.Errorf("make a folder for the server: %w", err)
 	}
-	l := &Server{dir: folder}
-	if err := l.start(ctx); err != nil {
+	l.dir = folder
+	if err := l.start(ctx, settings, wal); err != nil {
 		return nil, errors.Join(err, l.Stop(context.WithoutCancel(ctx)))
 	}
 	return l, nil
 }
 
-func (l *Server) start(ctx context.Context) error {
+func (l *Server) start(ctx context.Context, settings map[string]string, walSegments int) error {
 	if inMemory(l.dir) {
 		return fmt.Errorf("%s is a file system in memory: name a folder on a disk with --data-dir", l.dir)
 	}
@@ -92,7 +100,7 @@ func (l *Server) start(ctx context.Context) error {
 		return fmt.Errorf("open the server's folder: %w", err)
 	}
 	var err error
-	l.cluster, err = localpg.Start(ctx, localpg.Options{DataDir: l.dir, Database: "postgres", Settings: settings()})
+	l.cluster, err = localpg.Start(ctx, localpg.Options{DataDir: l.dir, Database: "postgres", Settings: settings})
 	if err != nil {
 		return err
 	}
@@ -103,15 +111,18 @@ func (l *Server) start(ctx context.Context) error {
 		if _, err := conn.Exec(ctx, createRoles); err != nil {
 			return fmt.Errorf("make the role for the benchmark: %w", err)
 		}
-		if _, err := conn.Exec(ctx, recycleWAL); err != nil {
+		if _, err := conn.Exec(ctx, fmt.Sprintf(recycleWAL, walSegments)); err != nil {
 			return fmt.Errorf("make segments of WAL in advance: %w", err)
 		}
 		return nil
 	})
 }
 
-// Stop shuts the server down, and removes its files.
+// Stop shuts the server down, and removes its files. On a borrowed server, it only drops the scratch databases.
 func (l *Server) Stop(ctx context.Context) error {
+	if l.loan != nil {
+		return l.loan.dropAll(ctx)
+	}
 	var err error
 	if l.cluster != nil {
 		err = l.cluster.Stop(ctx)
@@ -122,31 +133,39 @@ func (l *Server) Stop(ctx context.Context) error {
 // Dir is the folder of the server's files.
 func (l *Server) Dir() string { return l.dir }
 
-// durable returns an error if the server could acknowledge a commit before it is on disk.
-func durable(ctx context.Context, conn *pgx.Conn) error {
-	for name, want := range mustBe {
-		var got string
-		if err := conn.QueryRow(ctx, "SELECT pg_catalog.current_setting($1)", name).Scan(&got); err != nil {
-			return fmt.Errorf("read setting %s: %w", name, err)
+// With runs the given function on a connection of the superuser, or on a borrowed server of the user's role.
+func (l *Server) With(ctx context.Context, database string, do func(*pgx.Conn) error) error {
+	return connect(ctx, l.urlOf(database, nil), func(conn *pgx.Conn) error {
+		if l.loan != nil {
+			if err := checkDatabase(ctx, conn, database); err != nil {
+				return err
+			}
 		}
-		if got != want {
-			return fmt.Errorf("%s is %s: commits would not be durable, and nothing measured here would mean anything", name, got)
-		}
-	}
-	return nil
+		return do(conn)
+	})
 }
 
-// With runs the given function on a connection of the superuser.
-func (l *Server) With(ctx context.Context, database string, do func(*pgx.Conn) error) error {
-	conn, err := pgx.Connect(ctx, l.urlOf(database, nil))
+// inspect runs the given function in a database that existed before the run.
+func (l *Server) inspect(ctx context.Context, do func(*pgx.Conn) error) error {
+	if l.loan != nil {
+		return connect(ctx, l.loan.url, do)
+	}
+	return l.With(ctx, "postgres", do)
+}
+
+func connect(ctx context.Context, url string, do func(*pgx.Conn) error) error {
+	conn, err := postgres.Connect(ctx, url)
 	if err != nil {
-		return fmt.Errorf("connect to database %s: %w", database, err)
+		return err
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
 	return do(conn)
 }
 
 func (l *Server) urlOf(database string, as *url.Userinfo) string {
+	if l.loan != nil {
+		return replaceDatabase(l.loan.url, database)
+	}
 	u, err := url.Parse(l.cluster.URL())
 	if err != nil {
 		return l.cluster.URL()
@@ -163,12 +182,20 @@ type DB struct {
 	server *Server
 	Name   string
 	// URL connects as the superuser. AppURL connects as a role with only the privileges of payonce_app.
+	// On a borrowed server, both connect as the user's role.
 	URL    string
 	AppURL string
 }
 
 // EmptyDatabase creates a database without a schema.
 func (l *Server) EmptyDatabase(ctx context.Context, name string) (*DB, error) {
+	if l.loan != nil {
+		scratch, err := l.loan.create(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		return l.Find(scratch), nil
+	}
 	err := l.With(ctx, "postgres", func(conn *pgx.Conn) error {
 		if _, err := conn.Exec(ctx, "CREATE DATABASE "+pgx.Identifier{name}.Sanitize()); err != nil {
 			return fmt.Errorf("create database %s: %w", name, err)
@@ -199,8 +226,10 @@ func (l *Server) Database(ctx context.Context, name string) (*DB, error) {
 		if err := migrations.Apply(ctx, conn); err != nil {
 			return err
 		}
-		if _, err := conn.Exec(ctx, "CREATE EXTENSION pg_stat_statements"); err != nil {
-			return fmt.Errorf("create extension pg_stat_statements: %w", err)
+		if !l.isPlain {
+			if _, err := conn.Exec(ctx, "CREATE EXTENSION pg_stat_statements"); err != nil {
+				return fmt.Errorf("create extension pg_stat_statements: %w", err)
+			}
 		}
 		if _, err := conn.Exec(ctx, l.Then); err != nil {
 			return fmt.Errorf("change database %s: %w", name, err)
@@ -226,6 +255,9 @@ func (d *DB) Exec(ctx context.Context, sql string, args ...any) error {
 
 // Grant lets the benchmark's role use the baseline tables and functions that an experiment created in a schema.
 func (d *DB) Grant(ctx context.Context, schema string) error {
+	if d.server.loan != nil {
+		return nil // The user's role owns them.
+	}
 	name := pgx.Identifier{schema}.Sanitize()
 	return d.Exec(ctx, "GRANT USAGE ON SCHEMA "+name+" TO payonce_app; "+
 		"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA "+name+" TO payonce_app; "+
@@ -243,51 +275,6 @@ func (d *DB) At(address string) (*DB, error) {
 	seen := *d
 	seen.AppURL = at.String()
 	return &seen, nil
-}
-
-// Pool opens the kind of pool that payonce uses, as the app role, and establishes all its connections. It also prepares
-// the given statements.
-func (d *DB) Pool(ctx context.Context, size int, statements ...string) (*pgxpool.Pool, error) {
-	at, err := url.Parse(d.AppURL)
-	if err != nil {
-		return nil, fmt.Errorf("read the app role's URL: %w", err)
-	}
-	query := at.Query()
-	query.Set("pool_max_conns", strconv.Itoa(size))
-	at.RawQuery = query.Encode()
-	all := append(guard.Statements(), payments.Statements()...)
-	config, err := pgxpool.ParseConfig(at.String())
-	if err != nil {
-		return nil, fmt.Errorf("read the app role's URL: %w", err)
-	}
-	config.AfterConnect = postgres.WarmUp(payments.WarmUp)
-	pool, err := postgres.OpenConfig(ctx, config, append(all, statements...)...)
-	if err != nil {
-		return nil, err
-	}
-	if err := fill(ctx, pool, size); err != nil {
-		pool.Close()
-		return nil, err
-	}
-	return pool, nil
-}
-
-// fill opens all connections of the pool, so that none is opened during a measurement.
-func fill(ctx context.Context, pool *pgxpool.Pool, size int) error {
-	held := make([]*pgxpool.Conn, 0, size)
-	defer func() {
-		for _, conn := range held {
-			conn.Release()
-		}
-	}()
-	for range size {
-		conn, err := pool.Acquire(ctx)
-		if err != nil {
-			return fmt.Errorf("fill the pool: %w", err)
-		}
-		held = append(held, conn)
-	}
-	return durable(ctx, held[0].Conn())
 }
 
 // Address is where the server listens.

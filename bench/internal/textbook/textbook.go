@@ -1,6 +1,6 @@
 // Package textbook implements the idempotency pattern that articles usually describe: the application looks the key
-// up, inserts it, does the work and stores the response. Its table is a copy of payonce's. Unlike payonce, it does not
-// use fencing tokens, so it cannot take over the key of a request that crashed.
+// up, inserts it, does the work and stores the response. Its table has only what that needs. Unlike payonce, it does
+// not use fencing tokens, so it cannot take over the key of a request that crashed.
 package textbook
 
 import (
@@ -19,11 +19,16 @@ import (
 
 const (
 	schema = `CREATE SCHEMA textbook;
-CREATE TABLE textbook.keys (LIKE guard.idempotency_keys INCLUDING ALL) WITH (fillfactor = 70)`
+CREATE TABLE textbook.keys (
+    id uuid PRIMARY KEY DEFAULT gen_random_uuid(), scope text NOT NULL, key text NOT NULL, UNIQUE (scope, key),
+    request_path text NOT NULL, request_hash bytea NOT NULL,
+    response_status integer, response_headers jsonb, response_body bytea,
+    locked_at timestamptz, completed_at timestamptz, created_at timestamptz NOT NULL, expires_at timestamptz NOT NULL);
+CREATE INDEX ON textbook.keys (expires_at)`
 	selectSQL = `SELECT request_path, request_hash, completed_at IS NOT NULL, response_status, response_headers, response_body
   FROM textbook.keys WHERE scope = $1 AND key = $2 AND expires_at > now()`
-	insertSQL = `INSERT INTO textbook.keys (scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at)
-VALUES ($1, $2, $3, $4, 1, now(), now() + $5::interval, now(), now() + $6::interval) ON CONFLICT DO NOTHING`
+	insertSQL = `INSERT INTO textbook.keys (scope, key, request_path, request_hash, locked_at, created_at, expires_at)
+VALUES ($1, $2, $3, $4, now(), now(), now() + $5::interval) ON CONFLICT DO NOTHING`
 	updateSQL = `UPDATE textbook.keys SET response_status = $3, response_headers = $4::jsonb, response_body = $5, completed_at = now()
  WHERE scope = $1 AND key = $2`
 )
@@ -80,7 +85,7 @@ func Claim(ctx context.Context, pool *pgxpool.Pool, r guard.Request) error {
 	if found != nil {
 		return errors.New("a new key is known already")
 	}
-	tag, err := pool.Exec(ctx, insertSQL, r.Scope, r.Key, r.Path, r.Hash, guardops.Lease, guardops.TTL)
+	tag, err := pool.Exec(ctx, insertSQL, r.Scope, r.Key, r.Path, r.Hash, guardops.TTL)
 	if err != nil {
 		return fmt.Errorf("insert the key: %w", err)
 	}
@@ -90,9 +95,13 @@ func Claim(ctx context.Context, pool *pgxpool.Pool, r guard.Request) error {
 	return nil
 }
 
-// Store writes the response of a claimed key.
+// Store writes a response of typical size for a claimed key.
 func Store(ctx context.Context, pool *pgxpool.Pool, r guard.Request) error {
-	response := guardops.Response()
+	return StoreResponse(ctx, pool, r, guardops.Response())
+}
+
+// StoreResponse writes the response of a claimed key.
+func StoreResponse(ctx context.Context, pool *pgxpool.Pool, r guard.Request, response guard.Response) error {
 	headers, err := guard.EncodeHeaders(response.Headers)
 	if err != nil {
 		return err
