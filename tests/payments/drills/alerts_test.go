@@ -21,7 +21,7 @@ import (
 
 // probe does what a load balancer does, and returns the status, or 0 if no server responds.
 func (in *installation) probe() int {
-	return in.api.Get(in.t.Context(), "/readyz").Status
+	return apiclient.Client{URL: in.api.URL}.Get(in.t.Context(), "/readyz").Status
 }
 
 // chargeAtEach is a minute of traffic: two charges at each provider.

@@ -78,6 +78,8 @@ func installOn(t *testing.T, db *cluster) *installation {
 	in.run(readBlocks(t, "going-live.md", "2. Install the tables and create an API key", "sh")[0] + strings.ReplaceAll(
 		readBlocks(t, "going-live.md", "3. Create the webhook secret", "sh")[0], "https://shop.example", in.shop.URL))
 	in.api = apiclient.Client{URL: in.server.URL(), APIKey: in.read("api-key.txt"), Header: apiclient.JSON}
+	// On a busy machine, a new server's connections can warm up for longer than a request waits for one.
+	in.api.Retry = apiclient.Retry{While: apiclient.Response.IsBusy, Times: 20}
 	in.shopSecret.Store(in.read("webhook-secret.txt"))
 	in.simulate(pspsim.Options{Keys: psptest.Keys(t)})
 	in.saveCredentials(psptest.Keys(t))
@@ -182,9 +184,7 @@ func (in *installation) charge(provider, order string) apiclient.Response {
 		"alipay": `"currency":"CNY"`, "wechat": `"currency":"CNY"`, "2c2p": `"currency":"SGD"`,
 		"stripe": `"currency":"USD","payment_method":"pm_card_visa"`,
 	}[provider]
-	client := in.api
-	client.Retry = apiclient.Retry{While: apiclient.Response.IsBusy, Times: 20}
-	return client.Post(in.t.Context(), "/v1/charges", "pay-"+order,
+	return in.api.Post(in.t.Context(), "/v1/charges", "pay-"+order,
 		fmt.Sprintf(`{"order_id":%q,"provider":%q,"amount":1000,"subject":"Tea",%s}`, order, provider, fields))
 }
 
