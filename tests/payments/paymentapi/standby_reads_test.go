@@ -6,7 +6,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -16,8 +17,18 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// readsThatNeverWait are the exceptions that the manual's section on the synchronous standby names.
-var readsThatNeverWait = []string{"/v1/stock", "/v1/stock/{sku}", "/healthz", "/metrics", "/openapi.yaml"}
+// listReadsThatNeverWait returns the routes that the manual names as exceptions to the wait for the standby.
+func listReadsThatNeverWait(t *testing.T) (routes []string) {
+	t.Helper()
+	page, err := os.ReadFile("../../../docs/failover.md")
+	require.NoError(t, err)
+	exceptions := regexp.MustCompile(`(?s)\n## Synchronous standby\n.*?exceptions:\n\n(.*?)\n\n`).FindSubmatch(page)
+	require.NotNil(t, exceptions, "the section on the synchronous standby has no list of exceptions")
+	for _, match := range regexp.MustCompile("`GET (/[^`]*)`").FindAllSubmatch(exceptions[1], -1) {
+		routes = append(routes, string(match[1]))
+	}
+	return routes
+}
 
 // No response may report a result that a failover could lose (fault pattern FF-34).
 func TestEveryReadWaitsForTheStandby(t *testing.T) {
@@ -37,8 +48,12 @@ func TestEveryReadWaitsForTheStandby(t *testing.T) {
 	waits := map[string]bool{"/v1/orders?status=paid": true, "/v1/orders?status=processing": true}
 	for route, item := range described.model.Paths.Map() {
 		if item.Get != nil {
-			waits[examples.Replace(route)] = !slices.Contains(readsThatNeverWait, route)
+			waits[examples.Replace(route)] = true
 		}
+	}
+	for _, route := range listReadsThatNeverWait(t) {
+		require.Contains(t, waits, examples.Replace(route), "the manual names a route that openapi.yaml lacks")
+		waits[examples.Replace(route)] = false
 	}
 	for path := range waits {
 		h.expect(http.StatusOK, h.get(path))
