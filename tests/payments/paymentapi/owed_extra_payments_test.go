@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/operator/timeline"
@@ -34,14 +35,20 @@ func (p *purchase) payAfterRefusal() {
 	p.actAndReport("pay")
 }
 
-// payByCardAndAgain pays the order by card, and then on the page that the buyer had opened before.
-func (p *purchase) payByCardAndAgain() {
+// payElsewhereAndAgain pays the order at another provider, and then on the page that the buyer had opened before, which
+// payonce could not close. The second payment's webhook is not delivered yet.
+func (p *purchase) payElsewhereAndAgain() {
 	p.t.Helper()
+	other := stripeElement
+	if p.provider == other.provider {
+		other = twoctwopHosted
+	}
 	p.start()
-	p.expect(p.chargeBy("card", stripeElement), http.StatusCreated, "status", "pending")
-	trades := p.simulator.Trades()
-	require.NoError(p.t, p.simulator.Act("stripe", trades[1].TradeNo, "pay"))
+	p.fail("close", "error_before", 1)
+	p.expect(p.chargeBy("elsewhere", other), http.StatusCreated, "status", "pending")
+	require.NoError(p.t, p.simulator.Act(other.provider, p.simulator.Trades()[1].TradeNo, "pay"))
 	p.deliver(p.takeWebhooks())
+	p.expectOrder("status", "paid")
 	require.NoError(p.t, p.simulator.Act(p.provider, p.tradeNo(), "pay"))
 }
 
@@ -70,6 +77,16 @@ func (p *purchase) expectOwedExtra(amount string) (summary, next string) {
 func (p *purchase) countLateExtraPayments() int {
 	p.t.Helper()
 	return p.sum("SELECT refunds FROM payments.count_late_extra_payments()")
+}
+
+// exhaustAutomaticRefund sends the automatic refund, and skips to the end of its day of retries.
+func (p *purchase) exhaustAutomaticRefund() {
+	p.t.Helper()
+	p.advance(time.Second)
+	p.exec("UPDATE payments.movements SET inquiries = 36 WHERE kind = 'refund'")
+	for range 2 {
+		p.advance(time.Hour)
+	}
 }
 
 func TestLatePaymentIsOwedUntilItsRefundIsAccepted(t *testing.T) {
@@ -108,11 +125,7 @@ func TestLatePaymentStaysOwedWhenItsRefundGoesToACase(t *testing.T) {
 	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
 		p.lackBalance()
 		p.payAfterRefusal()
-		p.advance(time.Second)
-		p.exec("UPDATE payments.movements SET inquiries = 36 WHERE kind = 'refund'")
-		for range 2 {
-			p.advance(time.Hour)
-		}
+		p.exhaustAutomaticRefund()
 		p.expectCases("paid_after_close")
 		_, next := p.expectOwedExtra("¥10.00")
 		require.NotContains(t, next, "we keep sending")
@@ -136,18 +149,48 @@ func TestAcceptedRefundOfALatePaymentIsNotOwed(t *testing.T) {
 
 func TestSecondPaymentIsOwedWhileItsAutomaticRefundIsRejected(t *testing.T) {
 	t.Parallel()
-	forEachMethod(t, []payMethod{twoctwopHosted}, func(t *testing.T, p *purchase) {
+	forEachMethod(t, resentRefundMethods, func(t *testing.T, p *purchase) {
 		p.lackBalance()
-		p.payByCardAndAgain()
+		p.payElsewhereAndAgain()
 		p.deliver(p.takeWebhooks())
 		p.advance(time.Minute)
+		p.expectLedger("charge 1000", "charge 1000")
+		p.expectCases()
 		summary, next := p.expectOwedExtra("¥10.00")
-		require.Regexp(t, `^Paid ¥10\.00 with Stripe.* also paid ¥10\.00 with 2C2P`, summary)
+		require.Regexp(t, `^Paid ¥10\.00 with Stripe.* also paid ¥10\.00 with `+
+			casetext.ProviderName(i18n.Locale{}, p.provider), summary)
+		require.Contains(t, next, "Do not repay the buyer in another way")
 		require.NotContains(t, next, "Nothing has to be done")
+		p.advance(time.Hour)
+		require.Equal(t, 1, p.countLateExtraPayments())
 
 		// This counts against the order's own payment.
-		p.recordRepayment("transfer-1", 1000)
+		require.Equal(t, "recorded", p.recordRepayment("transfer-1", 1000).Outcome)
 		p.expectOwedExtra("¥10.00")
+
+		p.simulator.Disarm()
+		p.advance(time.Hour)
+		p.expectLedger("charge 1000", "charge 1000", "refund 1000")
+		p.expectOwedExtra("")
+		require.Zero(t, p.countLateExtraPayments())
+	}, withAutoRefund)
+}
+
+func TestSecondPaymentStaysOwedWhenItsRefundGoesToACase(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
+		p.lackBalance()
+		p.payElsewhereAndAgain()
+		p.deliver(p.takeWebhooks())
+		p.exhaustAutomaticRefund()
+		p.expectLedger("charge 1000", "charge 1000")
+		p.expectCases("second_payment")
+		_, next := p.expectOwedExtra("¥10.00")
+		require.NotContains(t, next, "we keep sending")
+		require.NotContains(t, p.readOrder().Cases[0].Describe(i18n.Locale{}).ToDo, "bank transfer")
+		require.Zero(t, p.countLateExtraPayments())
+		p.resolveCase("second_payment")
+		p.expectOwedExtra("")
 	}, withAutoRefund)
 }
 
@@ -174,12 +217,16 @@ func TestCaseOfAnExtraPaymentIsOwedWhileMoneyRemains(t *testing.T) {
 func TestSecondPaymentWithACaseIsOwedUnlessItIsUnverified(t *testing.T) {
 	t.Parallel()
 	for kind, amount := range map[string]string{"second_payment": "¥10.00", "unverified_payment": ""} {
-		p := newPurchase(t, twoctwopHosted)
-		p.payByCardAndAgain()
-		p.exec("UPDATE payments.movements SET unmarked = $1 WHERE provider = 'stripe'", amount == "")
-		p.deliver(p.takeWebhooks())
-		p.expectCases(kind)
-		p.expectOwedExtra(amount)
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {
+				p.payElsewhereAndAgain()
+				p.exec("UPDATE payments.movements SET unmarked = $1 WHERE status = 'succeeded'", amount == "")
+				p.deliver(p.takeWebhooks())
+				p.expectCases(kind)
+				p.expectOwedExtra(amount)
+			})
+		})
 	}
 }
 
@@ -212,10 +259,14 @@ func TestExtraPaymentThatWasRefundedBeforeItsReportIsNotOwed(t *testing.T) {
 		expectLookUp(p, "paid_after_close")
 		p.expectLedger("charge 1000", "refund 1000")
 	})
-	p := newPurchase(t, twoctwopHosted)
-	p.payByCardAndAgain()
-	p.refundInDashboard(1000)
-	expectLookUp(p, "second_payment")
+	t.Run("second payment", func(t *testing.T) {
+		t.Parallel()
+		forEachMethod(t, []payMethod{wechatQR, twoctwopHosted}, func(_ *testing.T, p *purchase) {
+			p.payElsewhereAndAgain()
+			p.refundInDashboard(1000)
+			expectLookUp(p, "second_payment")
+		})
+	})
 }
 
 func (p *purchase) refundInDashboard(amount int64) {
