@@ -83,6 +83,12 @@ func revise(c Case, action Action, todo i18n.Text) (Action, i18n.Text) {
 		action, todo = Investigate, findEarlierRefund
 	case action == RefundAgain && isFinal:
 		action, todo = RepayOutside, repayInsteadOfRefund
+	case c.rulesOutExtraRefund() && action == ComparePayments:
+		todo = compareRejectedExtra
+	case c.rulesOutExtraRefund() && reason.MayBeRepaid():
+		action, todo = RefundAtProvider, lookUpRejectedExtra
+	case c.rulesOutExtraRefund():
+		action, todo = RepayOutside, repayRejectedExtra
 	case action == RepayOutside && c.State.Extra != "":
 		todo = repayExtraOutside
 	case isRevised:

@@ -42,6 +42,8 @@ type Advice struct {
 	PortalName string `json:"-"`
 	// UnknownRemainder means that the case is about the rest of a payment, and that its amount is not known.
 	UnknownRemainder bool `json:"-"`
+	// RulesOutExtraRefund means that the provider has rejected the refund of the case's extra payment for good.
+	RulesOutExtraRefund bool `json:"-"`
 	// Due is the deadline, or zero if there is none.
 	Due time.Time `json:"due,omitzero"`
 }
@@ -586,7 +588,7 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	c.State.addFacts(locale, c, facts)
 	result := Advice{
 		Action: action, Title: locale.Format(text.title, facts), Happened: locale.Sentence(text.happened, facts),
-		Due: due, UnknownRemainder: c.hasUnknownRemainder(),
+		Due: due, UnknownRemainder: c.hasUnknownRemainder(), RulesOutExtraRefund: c.rulesOutExtraRefund(),
 	}
 	result.ToDo, result.Steps = formatSteps(locale, text.todo, facts)
 	if strings.Contains(text.todo[i18n.English], "{portal}") {

@@ -26,7 +26,7 @@ type State struct {
 	// is the total amount of those replacement refunds. LaterRefunds lists their IDs, where known.
 	Later        int64    `json:"later,omitempty"`
 	LaterRefunds []string `json:"later_refunds,omitempty"`
-	// FailureCode says why the latest attempt of the case's refund failed.
+	// FailureCode says why the latest attempt of the case's refund failed, or the latest refund of its extra payment.
 	FailureCode string `json:"failure_code,omitempty"`
 	// AfterLoss means that the database may have lost commits that recorded a repayment to the buyer, or the
 	// resolution of this case.

@@ -50,7 +50,7 @@ func (v *visit) card(one operator.Case) caseCard {
 	if one.State != nil {
 		extra = one.State.Extra
 	}
-	card.RefundsExtra = card.Acts && v.Refund != nil && extra == casetext.ExtraRefundable
+	card.RefundsExtra = card.Acts && v.Refund != nil && extra == casetext.ExtraRefundable && !card.RulesOutExtraRefund
 	card.Refunds = card.Acts && advisesRefund(one, card.Action) && v.Refund != nil && one.Known
 	card.Delivers = card.Acts && card.Action == casetext.DecideHold
 	if one.Kind == operator.KindHeld {

@@ -59,6 +59,9 @@ func (c *Console) refundExtra(v *visit) error {
 	if err != nil {
 		return rejection{http.StatusBadRequest, "error.bad_form"}
 	}
+	if one.Describe(v.locale()).RulesOutExtraRefund { // The page is outdated, and the buyer may have been repaid since.
+		return v.redirectWithNotice("extra_at_provider", orderURL(one.Merchant, one.OrderID))
+	}
 	outcome, refundID, err := c.desk.RefundExtra(ctx, one, returned, v.person)
 	if err != nil {
 		return err

@@ -19,8 +19,16 @@ import (
 // It returns the order's page in the console.
 func (h *harness) payTwice(v *visitor) answered {
 	h.t.Helper()
+	return h.payAgainWith(v, "2c2p")
+}
+
+// payAgainWith is payTwice with the second payment at the given provider.
+func (h *harness) payAgainWith(v *visitor, provider string) answered {
+	h.t.Helper()
+	require.NoError(h.t, h.simulator.Arm(pspsim.Fault{Provider: provider, Op: "close", Fault: "error_before"}))
 	h.simulator.SetBuyer(pspsim.BuyerWaits)
-	require.Equal(h.t, http.StatusCreated, h.post("/v1/charges", "page", `{"order_id":"order-1","provider":"2c2p","amount":1050,"currency":"CNY","subject":"Tea"}`))
+	require.Equal(h.t, http.StatusCreated, h.post("/v1/charges", "page",
+		`{"order_id":"order-1","provider":"`+provider+`","amount":1050,"currency":"CNY","subject":"Tea"}`))
 	h.simulator.SetBuyer(pspsim.BuyerAtOnce)
 	require.Equal(h.t, http.StatusCreated, h.charge("wallet", "order-1"))
 	ask := func(provider string) answered {
@@ -28,8 +36,9 @@ func (h *harness) payTwice(v *visitor) answered {
 		return v.submit(v.get("/console/order?id=order-1"), "/console/ask", url.Values{"charge": {id}})
 	}
 	ask("alipay")
-	require.NoError(h.t, h.simulator.Act("2c2p", h.one(`SELECT number FROM payments.movements WHERE provider = '2c2p'`), "pay"))
-	page := ask("2c2p")
+	number := h.one(`SELECT number FROM payments.movements WHERE provider = $1`, provider)
+	require.NoError(h.t, h.simulator.Act(provider, number, "pay"))
+	page := ask(provider)
 	require.Contains(h.t, page.text(), "Paid twice")
 	return page
 }
@@ -119,6 +128,26 @@ func TestTheButtonRetriesAFailedRefund(t *testing.T) {
 	require.Contains(t, page.text(), "This concerns only the extra payment. ¥10.50 was refunded.")
 	require.Equal(t, "2c2p 1050", h.refundsAtProviders())
 	require.Equal(t, id+" automatic", h.one(`SELECT string_agg(number || ' ' || origin, ', ') FROM payments.movements WHERE kind = 'refund'`))
+}
+
+func TestTheButtonGoesAfterAFinalRejection(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	h.payAgainWith(ann, "wechat")
+	rejection := pspsim.Fault{Provider: "wechat", Op: "refund", Fault: "decline", Code: "USER_ACCOUNT_ABNORMAL"}
+	require.NoError(t, h.simulator.Arm(rejection))
+	confirm := ann.get("/console" + h.extraRefundPath())
+	ann.submit(confirm, "/console/refund-extra", nil)
+	for _, path := range []string{"", "/cases", "/order?id=order-1", h.extraRefundPath()} {
+		page := ann.get("/console" + path)
+		require.NotContains(t, page.body, "/console/refund-extra", path)
+		require.Contains(t, page.text(), "pay ¥10.50 by bank transfer", path)
+	}
+
+	// A colleague still has the confirmation open, and the buyer may have been repaid by now.
+	require.Contains(t, ann.submit(confirm, "/console/refund-extra", nil).text(), "Nothing was refunded")
+	require.Empty(t, h.refundsAtProviders())
 }
 
 func TestAdviceFollowsARefundOfTheFirstPayment(t *testing.T) {

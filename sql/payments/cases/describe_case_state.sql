@@ -102,6 +102,13 @@ BEGIN
             WHEN v_barred OR v_sums.refundable < v_charge.amount OR v_charge.number IS NULL OR v_charge.unmarked OR v_charge.origin = 'legacy'
                 OR starts_with(v_charge.account, '(copy of ') THEN 'at_provider'
             ELSE 'refundable' END;
+        -- Only Go knows which failures are final, so it gets the code and revises the action.
+        SELECT CASE WHEN m.status = 'failed' THEN m.failure_code END INTO v_code
+          FROM payments.movements AS m
+         WHERE m.merchant = p_merchant AND m.order_id = v_case.order_id AND m.of_id = v_charge.movement_id
+           AND (m.kind = 'refund') IS TRUE
+         ORDER BY m.updated_at DESC
+         LIMIT 1;
     END IF;
     v_state := jsonb_build_object(
         'order_amount', v_order.amount, 'returned', least(v_own.refunded + v_own.disputed, v_order.amount), 'extra', v_extra,
@@ -133,6 +140,7 @@ COMMENT ON FUNCTION payments.describe_case_state(text, bigint) IS
 "submitted": it awaits its money. "extra" is null unless the order did not take that payment. Then it is refundable, underway (its refund),
 or at_provider if payonce cannot refund it safely. "retrying" is true while a retry of the case''s failed refund has no result. "later" is
 the amount of the "later_refunds", which may have replaced that refund. "manual": only an operator''s record, now reversed,
-says that it was owed. "failure_code" is that of its latest attempt at the provider. "action" is the result of decide_case_action.
+says that it was owed. "failure_code" is that of its latest attempt at the provider, or of an extra payment''s latest
+refund. "action" is the result of decide_case_action.
 "earlier" lists the resolved cases of a held order. "unknown_remainder": the provider has reported a refund of a held or
 refused order without its amount.';

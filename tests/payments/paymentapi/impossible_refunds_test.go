@@ -1,6 +1,7 @@
 package paymentapi_test
 
 import (
+	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -98,4 +99,95 @@ func TestFinalRejectionOpensNoCaseIfTheMoneyWentBackMeanwhile(t *testing.T) {
 	p.advanceRefusal(0)
 	p.expectCases()
 	p.expectEvents("refund_failed", 0)
+}
+
+// extraPayments leads to an extra payment in each way. The key is the kind of its case.
+var extraPayments = map[string]func(*purchase){
+	"paid_after_close": (*purchase).payAfterRefusal,
+	"second_payment": func(p *purchase) {
+		p.payElsewhereAndAgain()
+		p.deliver(p.takeWebhooks())
+	},
+}
+
+func TestImpossibleRefundOfAnExtraPaymentIsRepaidInAnotherWay(t *testing.T) {
+	t.Parallel()
+	for kind, pay := range extraPayments {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
+				p.declineRefund(lateRefundCodes[p.provider])
+				pay(p)
+				p.advance(time.Second)
+				require.Regexp(t, `pay \D*10\.00 by bank transfer\. Do not record`, p.expectActions(kind+" repay_outside"))
+				require.Regexp(t, `支付\D*10\.00。请勿在订单上登记`,
+					p.readOrder().Cases[0].Describe(i18n.Locale{Language: i18n.Chinese}).ToDo)
+				_, next := p.expectOwedExtra("¥10.00")
+				require.NotContains(t, next, "we keep sending")
+
+				p.resolveCase(kind)
+				p.advance(48 * time.Hour) // The provider would accept the refund now, but staff have repaid the buyer.
+				require.Equal(t, 1, p.calls("refund"))
+				p.expectCases()
+				p.expectOwedExtra("")
+			}, withAutoRefund)
+		})
+	}
+}
+
+func TestExtraPaymentThatMayBeRepaidIsLookedUp(t *testing.T) {
+	t.Parallel()
+	for kind, pay := range extraPayments {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			forEachMethod(t, withoutProvider(buyerMethods, "wechat"), func(t *testing.T, p *purchase) {
+				p.declineRefund(repaidCodes[p.provider])
+				pay(p)
+				p.advance(time.Second)
+				advice := p.expectActions(kind + " refund_at_provider")
+				require.Contains(t, advice, "may have gone back already")
+				require.NotRegexp(t, `transfer|button`, advice)
+				require.True(t, p.readOrder().Cases[0].Describe(i18n.Locale{}).RulesOutExtraRefund)
+			}, withAutoRefund)
+		})
+	}
+}
+
+func TestImpossibleRefundOfASecondPaymentCountsARefundOfTheFirst(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR, withAutoRefund)
+	p.declineRefund(lateRefundCodes[p.provider])
+	extraPayments["second_payment"](p)
+	p.advance(time.Second)
+	p.expect(p.refund("k1", "r1"), http.StatusCreated)
+	require.Regexp(t, `3\.00 of the order's own payment has gone back.* bank transfer only if`,
+		p.expectActions("second_payment compare_payments"))
+}
+
+func TestConvertedExtraPaymentIsRepaidInAnotherWay(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, twoctwopHosted)
+	p.start()
+	p.post("/v1/orders/order1/refuse", "", "")
+	p.actAndReport("pay_fx")
+	p.advance(time.Second)
+	require.Contains(t, p.expectActions("paid_after_close repay_outside"), "converted this payment")
+}
+
+func TestExtraPaymentGetsNoTransferWhileItsRefundIsInDoubt(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {
+		p.fail("refund", "drop_then_apply", 1)
+		p.payAfterRefusal()
+		for range 3 {
+			p.declineRefund(lateRefundCodes[p.provider])
+			p.advance(2 * time.Minute)
+			p.expectCases()
+		}
+		p.simulator.Disarm()
+		p.runLateWork()
+		p.advance(time.Hour)
+		p.expectLedger("charge 1000", "refund 1000")
+		p.expectCases()
+	})
 }

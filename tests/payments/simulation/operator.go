@@ -39,7 +39,12 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 	if len(found) == 0 || found[0].Kind != reported.Kind || found[0].OrderID != reported.OrderID || found[0].Merchant != s.name {
 		return task{}, false
 	}
-	k := task{Case: found[0], shop: s, action: found[0].Describe(i18n.Locale{}).Action}
+	advice := found[0].Describe(i18n.Locale{})
+	k := task{Case: found[0], shop: s, action: advice.Action}
+	if advice.RulesOutExtraRefund {
+		// The ledger has no unrecorded bank transfers. A simulated decline passes, so the operator refunds instead.
+		k.action = k.State.Action
+	}
 	amount, _ := k.Detail["amount"].(float64)
 	tradeNo, _ := k.Detail["trade_no"].(string)
 	k.amount, k.trade = int64(amount), w.findTrade(tradeNo)
