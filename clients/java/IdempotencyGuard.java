@@ -517,8 +517,11 @@ public class IdempotencyGuard implements Filter {
 
         /** Returns the schema in which the transaction will work, or null if there is no transaction. It leaves no transaction open. */
         final String findSchema() throws SQLException {
-            return inspect(guard, transaction,
-                db -> guard.queryWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, Contract.CURRENT_SCHEMA).text("name"));
+            return inspect(guard, transaction, this::readSchema);
+        }
+
+        final String readSchema(Connection db) throws SQLException {
+            return guard.queryWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, Contract.CURRENT_SCHEMA).text("name");
         }
 
         /**
@@ -538,8 +541,7 @@ public class IdempotencyGuard implements Filter {
             return key != null ? key : guard.call(guard.claimTimeoutMs, Contract.RESOLVE_KEY, scope, header).text("key");
         }
 
-        private static String inspect(Guard guard, Transaction transaction, Transaction.Inspection query)
-                throws SQLException {
+        static String inspect(Guard guard, Transaction transaction, Transaction.Inspection query) throws SQLException {
             for (Backoff backoff = new Backoff(); transaction != null;) {
                 try {
                     return transaction.inspect(query);
@@ -1180,6 +1182,109 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
+    /**
+     * One try to commit a durable claim on the application's connection, which saves round trips. If it does not succeed,
+     * the caller claims on the guard's pool with the same token, so one cancellation covers both claims.
+     */
+    private static final class ClaimShortcut {
+        /**
+         * PostgreSQL evaluates this before it calls the claim's function, and returns no row if it is false. A session that
+         * has weakened synchronous_commit could lose the claim in a crash. The view pg_settings is slow, so it comes last.
+         */
+        private static final String IF_SUITABLE = " WHERE pg_catalog.current_setting('transaction_read_only') = 'off'"
+            + " AND pg_catalog.current_setting('default_transaction_isolation') = 'read committed'"
+            + " AND CASE WHEN pg_catalog.current_setting('synchronous_commit') IN ('on', 'remote_apply') THEN true"
+            + " ELSE (SELECT setting = reset_val FROM pg_catalog.pg_settings WHERE name = 'synchronous_commit') END";
+        private static final String CLAIM = DatabaseAttempt.SELECT_CLAIM + IF_SUITABLE + "; COMMIT";
+        private static final String CLAIM_AND_SEAL = CLAIM + "; BEGIN; " + Contract.SEAL;
+
+        private final Attempt attempt;
+        private final Object[] arguments;
+        private Backoff backoff;
+        private Row row;
+        private SQLException error;
+        private String schema;
+        private boolean mayHaveClaimed;
+
+        ClaimShortcut(Attempt attempt, Object... arguments) {
+            this.attempt = attempt;
+            this.arguments = arguments;
+        }
+
+        /**
+         * Returns the claim's result, or null if the caller must claim on the guard's pool. A transaction is open
+         * afterwards only if there is a result and the place is TRANSACTION. That transaction is sealed.
+         */
+        Row run(Transaction.ClaimPlace place) throws SQLException {
+            try {
+                if (place == Transaction.ClaimPlace.TRANSACTION) {
+                    claimInTransaction();
+                } else {
+                    schema = Attempt.inspect(attempt.guard, attempt.transaction, this::claimOrReadSchema);
+                }
+            } catch (SQLException e) {
+                // After a failed claim, the adapter's complaint about the closed connection would hide the cause.
+                throw error == null ? e : error;
+            }
+            if (error != null && Guard.isTransient(error)) {
+                backoff.pauseOrThrow(error, attempt.guard.claimTimeoutMs);
+            }
+            mayHaveClaimed &= row == null;
+            return row;
+        }
+
+        /** Returns the schema in which the transaction will work. It asks the database only if {@link #run} has not. */
+        String findSchema() throws SQLException {
+            return schema != null ? schema : attempt.findSchema();
+        }
+
+        /** Returns whether a claim may have committed although {@link #run} has not returned it. */
+        boolean mayHaveClaimed() {
+            return mayHaveClaimed;
+        }
+
+        private void claimInTransaction() throws SQLException {
+            attempt.beginTransaction(() -> {
+                if (attempt.transaction.hasEarlierWork(attempt.connection)) {
+                    attempt.transaction.noteRefusedClaim();
+                } else {
+                    send(attempt.connection, CLAIM_AND_SEAL);
+                }
+                return row;
+            });
+            if (row == null) {
+                attempt.endTransaction();
+            }
+        }
+
+        /** A failed claim must not throw here: the adapter would roll back, which detaches the request's JPA entities. */
+        private String claimOrReadSchema(Connection db) throws SQLException {
+            if (backoff == null && !attempt.transaction.hasEarlierWork(db)) {
+                send(db, CLAIM);
+                if (error != null) {
+                    db.rollback();
+                    return null;
+                }
+            }
+            return row != null ? row.text("schema") : attempt.readSchema(db);
+        }
+
+        private void send(Connection db, String sql) {
+            backoff = new Backoff();
+            try {
+                Row reply = attempt.guard.beginReadCommitted(db, attempt.guard.claimTimeoutMs, sql, arguments);
+                row = reply.outcome() == null ? null : reply;
+                mayHaveClaimed = row != null;
+            } catch (SQLException e) {
+                error = e;
+                mayHaveClaimed = !Guard.isKeyLocked(e);
+            }
+            if (row == null && (error == null || !Guard.isTransient(error))) {
+                attempt.transaction.noteRefusedClaim();
+            }
+        }
+    }
+
     /** Decides what a response means for its key, for APIs whose HTTP status does not show success or failure. */
     @FunctionalInterface
     public interface Classifier {
@@ -1288,14 +1393,17 @@ public class IdempotencyGuard implements Filter {
      * back, claims on its own pool, and begins it again. If the transaction cannot be restarted, the guard takes a {@link KeyLock} instead.
      * A lock cannot store a note, so a request with one is then refused.
      * </ul>
+     *
+     * <p>With recovers, an adapter may let the guard try a {@link ClaimShortcut} before its own pool.
      */
     private static final class DatabaseAttempt extends Attempt {
         /**
          * Claims the key. To save a round trip, it also reads the isolation level and the idle timeout that this connection's next transaction will have.
          */
-        private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
+        static final String SELECT_CLAIM = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
             + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
-            + Contract.CLAIM_HERE.substring("SELECT".length()) + "; COMMIT";
+            + Contract.CLAIM_HERE.substring("SELECT".length());
+        private static final String CLAIM_HERE = SELECT_CLAIM + "; COMMIT";
         private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
         /** Takes two backend PIDs, A and B. Cancels A's statement if it waits for a lock that B holds, directly or through other backends. */
         private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
@@ -1315,6 +1423,7 @@ public class IdempotencyGuard implements Filter {
         private Row claimed;
         private Guard.Text schema;
         private boolean claimedHere;
+        private ClaimShortcut shortcut;
         /** The transaction's settings, if they were read before or with the claim. */
         private Row settings;
         private boolean sealedEarly;
@@ -1429,7 +1538,8 @@ public class IdempotencyGuard implements Filter {
                 row = guard.reportFailure(e);
                 responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
             }
-            if (!row.outcome().equals("claimed") && sent.get() > responses) {
+            boolean isUnanswered = sent.get() > responses || shortcut != null && shortcut.mayHaveClaimed();
+            if (!row.outcome().equals("claimed") && isUnanswered) {
                 // A claim was sent but got no reply, so it may have committed. Cancel it, so that a retry need not wait for the lease. Try twice, because
                 // the first cancellation may arrive before the claim has committed.
                 for (int delay : List.of(500, 5000)) {
@@ -1441,7 +1551,19 @@ public class IdempotencyGuard implements Filter {
         }
 
         private Row sendClaim(AtomicInteger sent, Object... arguments) throws SQLException {
-            if (transaction == null || route.needsDurableClaim()) {
+            Transaction.ClaimPlace place = transaction != null && route.recovers() && !route.durableClaim()
+                ? transaction.chooseClaimPlace() : Transaction.ClaimPlace.GUARD_POOL;
+            if (place != Transaction.ClaimPlace.GUARD_POOL) {
+                shortcut = new ClaimShortcut(this, append(arguments, new Guard.Text(id.note())));
+                Row row = shortcut.run(place);
+                schema = new Guard.Text(row == null ? shortcut.findSchema() : row.text("schema"));
+                if (row != null) {
+                    // claimedHere stays false, so renewals and failures go to the guard's pool, as after its own claim.
+                    settings = row;
+                    sealedEarly = connection != null;
+                    return row;
+                }
+            } else if (transaction == null || route.needsDurableClaim()) {
                 schema = new Guard.Text(findSchema());
             } else {
                 settings = beginTransaction(() -> claimIfIdle(sent, append(arguments, new Guard.Text(id.note()))));
@@ -2201,7 +2323,7 @@ public class IdempotencyGuard implements Filter {
          * Returns whether the error is a timeout while waiting for the lock on the key's row. A timeout on a table lock has the same SQLSTATE, but only a
          * row lock has a tuple ID such as (0,1) in the error's context.
          */
-        private static boolean isKeyLocked(SQLException e) {
+        static boolean isKeyLocked(SQLException e) {
             return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
         }
 
@@ -3880,7 +4002,7 @@ public class IdempotencyGuard implements Filter {
             return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
         }
 
-        /** Returns whether the claim must be committed as a row on the guard's pool before the transaction begins. */
+        /** Returns whether the claim must be committed as a row before the handler's transaction begins. */
         public boolean needsDurableClaim() {
             return recovers || durableClaim;
         }
@@ -4283,6 +4405,25 @@ public class IdempotencyGuard implements Filter {
          */
         default String inspect(Inspection query) throws SQLException {
             return null;
+        }
+
+        /** Returns where the guard first tries to commit the claim of a route with recovers but without durableClaim. */
+        default ClaimPlace chooseClaimPlace() {
+            return ClaimPlace.GUARD_POOL;
+        }
+
+        /** Reports that the chosen place was unsuitable, so the guard had to claim on its own pool after all. */
+        default void noteRefusedClaim() {
+        }
+
+        /** A connection on which a claim is committed. */
+        enum ClaimPlace {
+            /** One from the guard's own pool. */
+            GUARD_POOL,
+            /** The one from {@link Transaction#begin}. The guard may close the transaction and begin it again. */
+            TRANSACTION,
+            /** The one from {@link Transaction#inspect}. This takes one more round trip, and no rollback. */
+            INSPECTION
         }
 
         /** A query for {@link #inspect}. */

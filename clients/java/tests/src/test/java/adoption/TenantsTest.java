@@ -131,7 +131,7 @@ class TenantsTest {
             .containsExactly(TRANSACTIONAL.size() + documented.size(), documented.size(), 0);
     }
 
-    private static WebApplicationContextRunner prepareHibernate(Database database, Database ofGlobex) {
+    static WebApplicationContextRunner prepareHibernate(Database database, Database ofGlobex) {
         return Application.prepare(HibernateTenants.class, database.listProperties("spring.datasource"))
             .withBean(HibernateTenants.OtherDatabase.class, () -> new HibernateTenants.OtherDatabase(ofGlobex == null ? null : ofGlobex.source()))
             .withPropertyValues("spring.autoconfigure.exclude=", "spring.datasource.hikari.maximum-pool-size=1");

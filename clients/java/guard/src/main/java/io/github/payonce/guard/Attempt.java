@@ -152,8 +152,11 @@ abstract class Attempt {
 
     /** Returns the schema in which the transaction will work, or null if there is no transaction. It leaves no transaction open. */
     final String findSchema() throws SQLException {
-        return inspect(guard, transaction,
-            db -> guard.queryWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, Contract.CURRENT_SCHEMA).text("name"));
+        return inspect(guard, transaction, this::readSchema);
+    }
+
+    final String readSchema(Connection db) throws SQLException {
+        return guard.queryWithTimeout(db, Guard.CLOSE_TIMEOUT_MS, Contract.CURRENT_SCHEMA).text("name");
     }
 
     /**
@@ -173,8 +176,7 @@ abstract class Attempt {
         return key != null ? key : guard.call(guard.claimTimeoutMs, Contract.RESOLVE_KEY, scope, header).text("key");
     }
 
-    private static String inspect(Guard guard, Transaction transaction, Transaction.Inspection query)
-            throws SQLException {
+    static String inspect(Guard guard, Transaction transaction, Transaction.Inspection query) throws SQLException {
         for (Backoff backoff = new Backoff(); transaction != null;) {
             try {
                 return transaction.inspect(query);

@@ -23,14 +23,17 @@ import java.util.concurrent.atomic.AtomicInteger;
  * back, claims on its own pool, and begins it again. If the transaction cannot be restarted, the guard takes a {@link KeyLock} instead.
  * A lock cannot store a note, so a request with one is then refused.
  * </ul>
+ *
+ * <p>With recovers, an adapter may let the guard try a {@link ClaimShortcut} before its own pool.
  */
 final class DatabaseAttempt extends Attempt {
     /**
      * Claims the key. To save a round trip, it also reads the isolation level and the idle timeout that this connection's next transaction will have.
      */
-    private static final String CLAIM_HERE = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
+    static final String SELECT_CLAIM = "SELECT pg_catalog.current_setting('default_transaction_isolation') AS transaction_isolation,"
         + " pg_catalog.current_setting('idle_in_transaction_session_timeout') AS idle_in_transaction_session_timeout,"
-        + Contract.CLAIM_HERE.substring("SELECT".length()) + "; COMMIT";
+        + Contract.CLAIM_HERE.substring("SELECT".length());
+    private static final String CLAIM_HERE = SELECT_CLAIM + "; COMMIT";
     private static final String CLAIM_AND_SEAL = CLAIM_HERE + "; BEGIN; " + Contract.SEAL;
     /** Takes two backend PIDs, A and B. Cancels A's statement if it waits for a lock that B holds, directly or through other backends. */
     private static final String END_SELF_WAIT = "WITH RECURSIVE waits (waiter, pid) AS (SELECT p, p FROM (SELECT ?::int) AS first (p)"
@@ -50,6 +53,7 @@ final class DatabaseAttempt extends Attempt {
     private Row claimed;
     private Guard.Text schema;
     private boolean claimedHere;
+    private ClaimShortcut shortcut;
     /** The transaction's settings, if they were read before or with the claim. */
     private Row settings;
     private boolean sealedEarly;
@@ -164,7 +168,8 @@ final class DatabaseAttempt extends Attempt {
             row = guard.reportFailure(e);
             responses = List.of("busy", "unavailable").contains(row.outcome()) ? 0 : 1;
         }
-        if (!row.outcome().equals("claimed") && sent.get() > responses) {
+        boolean isUnanswered = sent.get() > responses || shortcut != null && shortcut.mayHaveClaimed();
+        if (!row.outcome().equals("claimed") && isUnanswered) {
             // A claim was sent but got no reply, so it may have committed. Cancel it, so that a retry need not wait for the lease. Try twice, because
             // the first cancellation may arrive before the claim has committed.
             for (int delay : List.of(500, 5000)) {
@@ -176,7 +181,19 @@ final class DatabaseAttempt extends Attempt {
     }
 
     private Row sendClaim(AtomicInteger sent, Object... arguments) throws SQLException {
-        if (transaction == null || route.needsDurableClaim()) {
+        Transaction.ClaimPlace place = transaction != null && route.recovers() && !route.durableClaim()
+            ? transaction.chooseClaimPlace() : Transaction.ClaimPlace.GUARD_POOL;
+        if (place != Transaction.ClaimPlace.GUARD_POOL) {
+            shortcut = new ClaimShortcut(this, append(arguments, new Guard.Text(id.note())));
+            Row row = shortcut.run(place);
+            schema = new Guard.Text(row == null ? shortcut.findSchema() : row.text("schema"));
+            if (row != null) {
+                // claimedHere stays false, so renewals and failures go to the guard's pool, as after its own claim.
+                settings = row;
+                sealedEarly = connection != null;
+                return row;
+            }
+        } else if (transaction == null || route.needsDurableClaim()) {
             schema = new Guard.Text(findSchema());
         } else {
             settings = beginTransaction(() -> claimIfIdle(sent, append(arguments, new Guard.Text(id.note()))));

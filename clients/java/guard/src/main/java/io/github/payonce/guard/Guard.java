@@ -267,7 +267,7 @@ public final class Guard {
      * Returns whether the error is a timeout while waiting for the lock on the key's row. A timeout on a table lock has the same SQLSTATE, but only a
      * row lock has a tuple ID such as (0,1) in the error's context.
      */
-    private static boolean isKeyLocked(SQLException e) {
+    static boolean isKeyLocked(SQLException e) {
         return "55P03".equals(e.getSQLState()) && PgDriver.readServerField(e, "Where").matches("(?s).*\\(\\d+, ?\\d+\\).*");
     }
 

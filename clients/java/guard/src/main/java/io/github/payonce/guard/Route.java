@@ -19,7 +19,7 @@ public record Route(boolean recovers, boolean optional, Duration lease, Duration
         return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
     }
 
-    /** Returns whether the claim must be committed as a row on the guard's pool before the transaction begins. */
+    /** Returns whether the claim must be committed as a row before the handler's transaction begins. */
     public boolean needsDurableClaim() {
         return recovers || durableClaim;
     }

@@ -90,6 +90,25 @@ public interface Transaction {
         return null;
     }
 
+    /** Returns where the guard first tries to commit the claim of a route with recovers but without durableClaim. */
+    default ClaimPlace chooseClaimPlace() {
+        return ClaimPlace.GUARD_POOL;
+    }
+
+    /** Reports that the chosen place was unsuitable, so the guard had to claim on its own pool after all. */
+    default void noteRefusedClaim() {
+    }
+
+    /** A connection on which a claim is committed. */
+    enum ClaimPlace {
+        /** One from the guard's own pool. */
+        GUARD_POOL,
+        /** The one from {@link Transaction#begin}. The guard may close the transaction and begin it again. */
+        TRANSACTION,
+        /** The one from {@link Transaction#inspect}. This takes one more round trip, and no rollback. */
+        INSPECTION
+    }
+
     /** A query for {@link #inspect}. */
     interface Inspection {
         String read(Connection connection) throws SQLException;

@@ -34,6 +34,7 @@ public class GuardTemplate implements DisposableBean {
     private final ClaimPools pools;
     private final ApplicationContext context;
     private final Waiters waiters;
+    private final ClaimPlaces places = new ClaimPlaces(this);
     /** These two are suppliers, because they look up beans that may not exist yet when the template is created. */
     private final Supplier<Tenants> tenants;
     private final Supplier<Jobs> jobs;
@@ -167,6 +168,10 @@ public class GuardTemplate implements DisposableBean {
 
     Waiters waiters() {
         return waiters;
+    }
+
+    ClaimPlaces places() {
+        return places;
     }
 
     ClaimPools pools() {

@@ -15,6 +15,7 @@ import org.apache.commons.logging.LogFactory;
 import org.springframework.core.Ordered;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.jdbc.datasource.ConnectionProxy;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.CannotCreateTransactionException;
@@ -119,7 +120,8 @@ class SpringTransaction implements Transaction {
         try {
             return brief.execute(unused -> new JdbcTemplate(dataSource).execute((Connection db) -> {
                 check(db);
-                return query.read(db);
+                // JdbcTemplate's proxy never reports that it is closed, which would hide why a query has failed.
+                return query.read(db instanceof ConnectionProxy proxy ? proxy.getTargetConnection() : db);
             }));
         } catch (RuntimeException e) {
             throw toSqlException(e);

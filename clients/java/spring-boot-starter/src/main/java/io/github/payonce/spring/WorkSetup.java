@@ -82,6 +82,16 @@ final class WorkSetup {
             }
 
             @Override
+            public ClaimPlace chooseClaimPlace() {
+                return template.places().choose(pool, definition);
+            }
+
+            @Override
+            public void noteRefusedClaim() {
+                template.places().pause();
+            }
+
+            @Override
             void warn(String message) {
                 warnOnce(message);
             }
