@@ -45,7 +45,8 @@ async function purge (database, source) {
         return commitCall(source, database.bind('purge', []), FINISH_TIMEOUT) // a role may have only this function
       })
       .catch(async (error) => { throw await explainFailure(error, database, source) })
-    if (Number(deleted) === 0) return logOverdue(database, source).then(() => total)
+    if (total === 0) await logOverdue(database, source) // after the last batch, it would read the deleted keys again
+    if (Number(deleted) === 0) return total
     total += Number(deleted)
     from = last ?? from
   }

@@ -40,11 +40,13 @@ test('check reports expired keys, and purge deletes all of them and no other', a
   assert.deepEqual([count(/warning: .*purge/i), await guard.purge(), (await command('purge')).stdout], [1, 1500, '0\n'])
 })
 
+// The check for overdue notes reads only keys that expired more than two days ago.
 const addExpired = (count) => admin.query(`
   SELECT ${schema}.once('old', '0');
   INSERT INTO ${schema}.idempotency_keys SELECT copy.*
     FROM ${schema}.idempotency_keys AS k, generate_series(1, ${count}) AS i,
-         jsonb_populate_record(k, jsonb_build_object('key', i, 'expires_at', now() - i * interval '1 s')) AS copy
+         jsonb_populate_record(k,
+           jsonb_build_object('key', i, 'expires_at', now() - make_interval(days => 9, secs => i))) AS copy
    WHERE k.scope = 'old' AND k.key = '0'`)
 
 test('while a snapshot is open, ten times the keys cost at most twelve times the index entries', async (t) => {
@@ -65,7 +67,7 @@ test('while a snapshot is open, ten times the keys cost at most twelve times the
     reads.push(await countReads() - before)
   }
   t.diagnostic(`index entries: ${reads}`)
-  assert.ok(reads[0] >= 3000 && reads[1] <= 12 * reads[0], String(reads))
+  assert.ok(reads[0] >= 3000 && reads[1] <= 12 * reads[0] && reads[1] < 1.5 * 30000, String(reads))
 })
 
 test('a role that may call only purge_expired still purges', async () => {

@@ -3,7 +3,6 @@
 import asyncio
 import subprocess
 import sys
-from unittest.mock import patch
 
 import payonce
 import psycopg
@@ -59,13 +58,11 @@ class UpkeepTest(AppTest):
                 with psycopg.connect(url) as backup:
                     backup.execute("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; SELECT 1")
                     self.start(make_url(with_driver(driver, url)).update_query_dict({"application_name": "purge"}))
-                    # The search for overdue notes reads the keys once more, but uses no index in a small table.
-                    with patch.object(self.guard._database, "_log_overdue"):
-                        self.assertEqual(await self.guard.purge(), count)
+                    self.assertEqual(await self.guard.purge(), count)
                 await self.guard.close()
                 await asyncio.sleep(0)
                 reads.append(count_reads() - before)
-        self.assertTrue(3000 <= reads[0] < reads[1] <= 12 * reads[0], reads)
+        self.assertTrue(3000 <= reads[0] < reads[1] <= min(12 * reads[0], 1.5 * 30000), reads)
 
     async def test_role_that_may_only_call_purge_expired(self) -> None:
         with create_role() as role:

@@ -229,8 +229,9 @@ class Database:
                 continue
             if any(last):  # resume there, because deleted keys stay in the index while a backup holds a snapshot
                 call = (call[0], tuple(last))
-            if not deleted:
+            if not total:  # after the last batch, this check could read all the deleted keys again
                 await self._log_overdue()
+            if not deleted:
                 return total
             total += deleted
 
