@@ -81,6 +81,8 @@ class PageTest(AppTest):
             self.names["credit_top_up"](db, "b", "T2")
         self.pass_days(400)
         self.assertEqual(await self.names["guard"].purge(), 1)
+        forged = {"trade_status": "TRADE_FINISHED", "trade_no": "T2", "out_trade_no": "b"}
+        self.assertEqual((await self.send("/webhooks/alipay", forged, **{"x-signature": "forged"})).status_code, 401)
         with self.assertNoLogs(level="ERROR"):
             await self.notify_alipay("TRADE_FINISHED")
             await self.notify_alipay("TRADE_FINISHED", "b", "T2")
