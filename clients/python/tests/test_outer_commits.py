@@ -1,6 +1,7 @@
 """What a retry gets when middleware owns the SQLAlchemy session, and the route has no transaction option."""
 
 import asyncio
+import inspect
 import random
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
@@ -8,15 +9,16 @@ from typing import Any
 from unittest.mock import AsyncMock, patch
 
 import payonce
+import psycopg2.extensions
 from fastapi import BackgroundTasks, FastAPI, Request, Response
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.responses import StreamingResponse
 from payonce._claims.key import Key
-from payonce._transactions.sql_text import list_effects
-from sqlalchemy import create_engine, text
-from sqlalchemy.exc import IntegrityError
+from sqlalchemy import create_engine, event, text
+from sqlalchemy.exc import DBAPIError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
+from sqlalchemy.pool import NullPool, StaticPool
 from support import URL, AppTest, admin, count_writes, wait_until, with_driver
 from test_sessions import Write
 
@@ -48,6 +50,63 @@ def commit_on_driver(db: Session) -> None:
     db.connection().connection.commit()
 
 
+def end_as_text(db: Session) -> None:
+    db.execute(text("END"))
+
+
+def commit_on_connection(db: Session) -> None:
+    db.connection().get_transaction().commit()
+
+
+def commit_past_the_pool(db: Session) -> None:
+    db.connection().connection.dbapi_connection.commit()
+
+
+def commit_on_cursor(db: Session) -> None:
+    db.connection().connection.cursor().execute("COMMIT")
+
+
+def take_driver(db: Session) -> None:
+    db.info["driver"] = db.connection().connection.dbapi_connection
+
+
+def commit_on_taken_driver(db: Session) -> None:
+    db.info["driver"].commit()
+
+
+def read_on_driver(db: Session) -> None:
+    db.info["driver"].cursor().execute("SELECT 1")
+
+
+def write_on_driver(db: Session) -> None:
+    db.info["driver"].cursor().execute("INSERT INTO audits VALUES (NULL)")
+
+
+def roll_back_on_driver(db: Session) -> None:
+    db.connection().connection.rollback()
+
+
+def abort(db: Session) -> None:
+    with suppress(DBAPIError):
+        db.execute(text("SELECT 1 / 0"))
+
+
+def in_middleware(*steps: Step) -> Any:
+    async def end(db: Session, response: Response) -> Response:
+        for step in steps:
+            step(db)
+        return response
+
+    end.__name__ = " ".join(step.__name__ for step in steps)
+    return end
+
+
+BYPASSES = (
+    commit_as_text, commit_and_chain, end_as_text, commit_on_connection, commit_on_driver, commit_past_the_pool,
+    commit_on_cursor,
+)
+
+
 def add_duplicate(db: Session) -> None:
     """Makes the next flush fail."""
     [row] = admin.execute("INSERT INTO writes DEFAULT VALUES RETURNING id").fetchone()
@@ -57,6 +116,11 @@ def add_duplicate(db: Session) -> None:
 def fail_in_savepoint(db: Session) -> None:
     with suppress(IntegrityError), db.begin_nested():
         add_duplicate(db)
+
+
+async def commit_on_asyncpg(db: AsyncSession) -> None:
+    driver = (await (await db.connection()).get_raw_connection()).driver_connection
+    await driver.execute("COMMIT; BEGIN; INSERT INTO audits VALUES (NULL)")
 
 
 async def flush_or_redirect(db: Session, response: Response) -> Response:
@@ -100,8 +164,34 @@ async def cancel(db: Session, response: Response) -> Response:
 class MiddlewareCase(AppTest):
     async def asyncSetUp(self) -> None:
         await super().asyncSetUp()
-        self.engine = create_engine(with_driver("psycopg2"))
+        self.use_engine(with_driver("psycopg2"))
+
+    def use_engine(self, url: str, **options: Any) -> None:
+        self.engine = create_engine(url, **options)
         self.addCleanup(self.engine.dispose)
+
+    async def serve_async(self, steps: list[Any], endings: list[Any]) -> None:
+        """Like serve, with an AsyncSession on asyncpg. The first request fails after the endings."""
+        async def run(db: AsyncSession, steps: list[Any]) -> None:
+            for step in steps:
+                await (step(db) if inspect.iscoroutinefunction(step) else db.run_sync(step))
+
+        await self.guard.close()
+        self.start()
+        engine, pending = create_async_engine(with_driver("asyncpg"), poolclass=NullPool), [endings]
+
+        @self.app.middleware("http")
+        async def hold_session(request: Request, call_next: Any) -> Response:
+            async with AsyncSession(engine) as request.state.db:
+                response = await call_next(request)
+                if pending:
+                    await run(request.state.db, pending.pop())
+                    raise RuntimeError("middleware failed")
+                return response
+
+        @self.route()
+        async def order(request: Request) -> None:
+            await run(request.state.db, steps)
 
     def serve(
         self, steps: list[Step], endings: list[Any], before: Step = skip, status: int = 201, **options: Any,
@@ -225,33 +315,62 @@ class UnchangedTest(MiddlewareCase):
 
     async def test_route_has_committed_without_the_session(self) -> None:
         for driver in ("psycopg2", "psycopg"):
-            self.engine = create_engine(with_driver(driver))
-            self.addCleanup(self.engine.dispose)
+            self.use_engine(with_driver(driver))
+            for end in BYPASSES:
+                with self.subTest(driver), self.assertNoLogs("payonce"):
+                    await self.check([self.insert, end], [self.await_storing, crash], "500", 1)
             for end in (commit_as_text, commit_and_chain, commit_on_driver):
                 with self.subTest(driver), self.assertNoLogs("payonce"):
-                    await self.check([self.insert, end], [crash], "500", 1)
                     await self.check([self.insert, end, select], [crash], "500", 1)
                     await self.check([self.add, Session.flush, end], [commit], "201", 1)
 
-    async def test_asyncpg_with_and_without_a_commit_on_the_driver(self) -> None:
-        engine = create_async_engine(with_driver("asyncpg"))
-        self.addAsyncCleanup(engine.dispose)
-        for end, retry, writes in ((commit_on_driver, "201 replay", 1), (select, "409 outcome_unknown", 0)):
-            self.start()
+    async def test_route_commits_on_the_driver_and_keeps_using_it(self) -> None:
+        for driver in ("psycopg2", "psycopg"):
+            self.use_engine(with_driver(driver))
+            with self.subTest(driver), self.assertNoLogs("payonce"):
+                for use in (read_on_driver, write_on_driver):
+                    steps, endings = [self.insert, commit_on_taken_driver, use], [self.await_storing, crash]
+                    await self.check(steps, endings, "500", 1, before=take_driver)
+                    await self.check([self.insert, take_driver, *steps[1:]], endings, "500", 1)
+                await self.check([self.insert, take_driver, commit_on_driver, read_on_driver], [commit], "201", 1)
 
-            @self.app.middleware("http")
-            async def hold_session(request: Request, call_next: Any, end: Step = end) -> Response:
-                async with AsyncSession(engine) as request.state.db:
-                    request.state.end = end
-                    response = await call_next(request)
-                    return Response(status_code=504) if request.state.db.in_transaction() else response
+    async def test_middleware_has_committed_without_the_session(self) -> None:
+        for driver in ("psycopg2", "psycopg"):
+            self.use_engine(with_driver(driver), pool_size=1, max_overflow=0)
+            with self.subTest(driver), self.assertNoLogs("payonce"):
+                for end in BYPASSES:
+                    await self.check([self.insert], [in_middleware(end), crash], "500", 1)
+                for end, (fault, first) in zip(BYPASSES[:3] + BYPASSES[4:], [*FAULTS, (commit, "201")], strict=True):
+                    await self.check([self.add], [in_middleware(Session.flush, end), fault], first, 1)
+                ending = in_middleware(Session.flush, commit_on_taken_driver, write_on_driver)
+                for write in (self.add, self.insert):
+                    await self.check([write], [ending, crash], "500", 1, before=take_driver)
+                    await self.check([write], [in_middleware(take_driver), ending, crash], "500", 1)
 
-            @self.route()
-            async def order(request: Request) -> None:
-                await request.state.db.run_sync(self.insert)
-                await request.state.db.run_sync(request.state.end)
+    async def test_middleware_sets_up_the_driver_before_it_flushes(self) -> None:
+        def set_isolation(db: Session) -> None:
+            db.connection().connection.set_session(isolation_level="SERIALIZABLE")
 
-            await self.expect("504", retry, writes=writes)
+        await self.check([self.add], [in_middleware(set_isolation), commit], "201", 1)
+
+    async def test_asyncpg_commits_without_the_session(self) -> None:
+        for end in (commit_as_text, commit_on_connection, commit_on_driver, commit_on_asyncpg):
+            for steps, endings in (([self.insert, end], []), ([self.add], [Session.flush, end])):
+                with self.subTest(end.__name__, is_in_handler=not endings), self.assertNoLogs("payonce"):
+                    await self.serve_async(steps, endings)
+                    await self.expect("500", "201 replay", writes=1)
+
+    async def test_another_database_commits_without_the_session(self) -> None:
+        def write_on_sqlite(db: Session) -> None:
+            db.info["driver"].execute("DELETE FROM writes")
+
+        self.use_engine("sqlite://", poolclass=StaticPool, connect_args={"check_same_thread": False})
+        Write.__table__.create(self.engine)
+        for end in (commit_as_text, commit_on_connection, commit_on_driver):
+            await self.check([self.insert], [in_middleware(end), crash], "500", 0)
+            await self.check([self.insert, take_driver, end, write_on_sqlite], [crash], "500", 0)
+        with Session(self.engine) as db:
+            self.assertEqual(db.query(Write).count(), 6)
 
     async def test_no_change_after_the_commit_is_no_reason_to_warn(self) -> None:
         def assign_same_value(db: Session) -> None:
@@ -399,12 +518,59 @@ class LostWritesTest(MiddlewareCase):
             for write in (self.add, self.insert):
                 await self.check_doubt([write], [fault], first)
 
+    async def test_commit_without_the_session_fails(self) -> None:
+        for driver in ("psycopg2", "psycopg"):
+            self.use_engine(with_driver(driver))
+            for end in BYPASSES:
+                await self.check_doubt([self.insert], [in_middleware(spoil, end)], "500")
+            for steps in ([take_driver], [roll_back_on_driver, commit_on_driver], [abort, commit_as_text]):
+                await self.check_doubt([self.insert], [in_middleware(*steps), crash], "500")
+            await self.check_doubt([self.add], [in_middleware(commit_on_driver), fail_commit], "500")
+
+    async def test_commit_on_asyncpg_fails(self) -> None:
+        for end in (select, Session.commit, commit_as_text, commit_on_driver, commit_on_asyncpg):
+            with self.subTest(end.__name__):
+                await self.serve_async([self.insert], [spoil, end])
+                await self.expect("500", "409 outcome_unknown", writes=0)
+
+    async def test_database_cannot_say_whether_middleware_committed(self) -> None:
+        def refuse_connections(db: Session) -> None:
+            event.listen(self.engine, "do_connect", lambda *_: 1 / 0)
+
+        self.serve([self.insert], [in_middleware(commit_as_text, refuse_connections), crash])
+        with self.assertLogs("payonce", "ERROR") as logs:
+            await self.expect("500", "409 outcome_unknown", writes=1)
+        self.assertIn("could not learn", logs.output[0])
+
+    async def test_ordinary_requests_get_no_extra_sql(self) -> None:
+        def note_cursor(*args: Any, **options: Any) -> Any:
+            cursors.append(psycopg2.extensions.cursor(*args, **options))
+            return cursors[-1]
+
+        cursors: list[Any] = []
+        self.use_engine(with_driver("psycopg2"), connect_args={"cursor_factory": note_cursor})
+        self.engine.connect().close()
+        for steps in ([self.add, Session.commit], [self.add], [self.insert, Session.connection]):
+            cursors.clear()
+            self.serve(steps, [commit])
+            await self.expect("201", writes=1)
+            self.assertEqual([cursor.query.split()[0] for cursor in cursors], [b"INSERT"])
+
+    async def test_write_beside_the_driver_is_warned_of(self) -> None:
+        self.serve([take_driver, self.insert], [commit])
+        await self.expect_one_warning("commit before the handler returns")
+
     async def test_failed_flush_is_no_dry_run(self) -> None:
         await self.check_doubt([self.add, add_duplicate], [flush_or_redirect], "303")
 
     def test_effects_of_generated_sql(self) -> None:
+        from payonce._transactions.sql_text import list_effects  # UnchangedTest must load without it
+
         chance = random.Random(7)
         statements = {"SELECT": [], "insert": ["write"], "WITH a AS (DELETE": ["write"], "COMMIT": ["commit"]}
+        statements |= {"UPDATE": ["write"], "END": ["commit"]}
+        for start, effects in statements.items():
+            self.assertEqual(list(list_effects(start + " x")), effects)
         for _ in range(500):
             sql, effects = "", []
             for start in chance.choices(list(statements), k=chance.randint(1, 4)):

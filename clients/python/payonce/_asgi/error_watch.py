@@ -9,7 +9,7 @@ from starlette.middleware import Middleware
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from .._core.http import SAFE_METHODS
-from .._transactions.writes import request_sessions
+from .._transactions.writes import Sessions, request_sessions
 from .exchange import Exchange
 from .postponed import PostponedResponse
 
@@ -52,7 +52,7 @@ class _WatchedStack:
         if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
             return await self.app(scope, receive, send)
         watch = scope["payonce.errors"] = ErrorWatch(send)
-        token = request_sessions.set({}) if scope.setdefault("payonce.outermost", watch) is watch else None
+        token = request_sessions.set(Sessions()) if scope.setdefault("payonce.outermost", watch) is watch else None
         try:
             return await self.app(scope, receive, watch.send)
         finally:

@@ -31,6 +31,8 @@ from .postponed import PostponedResponse
 from .routes import count_threads, has_yield
 from .tasks import PostponedTasks
 
+_DESCRIBING = (b"content-type", b"accept-encoding", b"idempotency-key")
+
 
 class Exchange:
     """One request and its response. ASGI messages pass through unchanged until begin claims a key."""
@@ -108,8 +110,9 @@ class Exchange:
         if refusal := await options.waiters.repeat(begin_once, options.wait, count_places, self._pause, key=turn):
             return self._give_answer(refusal)
         request.scope["idempotency_claim"] = attempt.claim
-        if attempt.key and not transaction and writes.is_listening:
-            self._writes = writes.Writes()
+        sessions = writes.request_sessions.get()
+        if attempt.key and not transaction and writes.is_listening and sessions is not None:
+            self._writes = writes.Writes(sessions)
         if is_held:  # extensions such as pathsend would bypass the stored body
             extensions = request.scope.get("extensions") or {}
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
@@ -185,7 +188,7 @@ class Exchange:
             return await call_with_request(options.key, request)
 
     async def _describe(self, options: Options, request: Request, injected: Mapping[str, object]) -> http.Request:
-        headers = _decode_headers([header for header in request.scope["headers"] if header[0] in (b"content-type", b"accept-encoding")])
+        headers = _decode_headers([header for header in request.scope["headers"] if header[0] in _DESCRIBING])
         body = await self._read_body(request, options.limit)
         if isinstance(options.fingerprint, str):
             form = canonicalize_json(body) if options.fingerprint == "json" else None
@@ -199,7 +202,7 @@ class Exchange:
             with refuse_body_errors("note"):
                 value = injected["note"] if "note" in injected else await call_with_request(options.note, request)
             note = write_route_note(value)
-        header = "" if options.key else request.headers.get("idempotency-key", "")
+        header = "" if options.key else headers.get("idempotency-key", "")
         may_repeat_key = "," in header and not header.startswith('"')
         return http.Request(_read_target(request), hashes, headers.get("accept-encoding", ""), note, may_repeat_key)
 

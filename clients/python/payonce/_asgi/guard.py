@@ -92,7 +92,8 @@ class Guard(jobs.Guard):
         self._database.note_server_loop()
         limit = self._limit if b"idempotency-key" in dict(scope["headers"]) else self._limit_without_header
         exchange = scope.setdefault("payonce", {})[self] = Exchange(scope, receive, send, limit, self._engine)
-        return exchange.run(app, gate=get_thread_gate() if any(matches(scope) for matches in threaded) else None)
+        is_threaded = threaded and any(matches(scope) for matches in threaded)
+        return exchange.run(app, gate=get_thread_gate() if is_threaded else None)
 
     def route(
         self, *, scope: Any, transaction: Any = False, recovers: bool = False, durable_claim: bool = False,

@@ -56,7 +56,7 @@ class IdempotencyGuard:
             return await self.app(scope, receive, send)
         exchange = Exchange(scope, receive, send, self._options.limit)
         exchange.advice = "add IdempotencyGuard after the middleware that commits, so that the guard wraps it"
-        token = writes.request_sessions.set({})
+        token = writes.request_sessions.set(writes.Sessions())
         try:
             refusal = await exchange.begin(self._options, request, [owner])
             return await exchange.run(refusal or self.app, lambda: not self._may_commit_later(scope))

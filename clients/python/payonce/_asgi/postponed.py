@@ -7,7 +7,7 @@ from contextlib import suppress
 from starlette.responses import Response
 from starlette.types import Message, Send
 
-from .._core.threads import shield, spawn
+from .._core.threads import find_loop, shield, spawn
 from .._transactions.writes import Writes
 
 
@@ -24,15 +24,21 @@ class PostponedResponse:
         self._is_confirmed = False
         self._other: Response | None = None
         writes.on_commit = self._wake
+        writes.watch_middleware(True)
         spawn(self._store(finish))
 
     def _wake(self) -> None:
+        if find_loop() is self._loop:
+            return self._is_due.set()
         with suppress(RuntimeError):  # the loop has closed
             self._loop.call_soon_threadsafe(self._is_due.set)
 
     async def _store(self, finish: Callable[[bool], Awaitable[Response | None]]) -> None:
         try:
             await self._is_due.wait()
+            self._writes.watch_middleware(False)
+            if not self._is_kept():
+                await self._writes.look_for_commit()
             self._other = await finish(not self._is_kept())
         finally:
             self._is_done.set()
@@ -46,8 +52,9 @@ class PostponedResponse:
     async def settle(self) -> None:
         """Ends the attempt now. If the request is cancelled, that still finishes."""
         self._is_due.set()
-        with shield():
-            await self._is_done.wait()
+        if not self._is_done.is_set():
+            with shield():
+                await self._is_done.wait()
 
     async def settle_if_kept(self) -> None:
         if self._is_kept():
@@ -58,6 +65,8 @@ class PostponedResponse:
         # A dry run reports a success without a commit. After a failed commit, another status may lead to an error page.
         status = start["status"]
         self._is_confirmed = status == self._status or (status < 400 and not self._writes.has_tried_commit)
+        if not self._is_kept():  # the client may retry as soon as it has this error
+            await self._writes.look_for_commit()
         await self.settle_if_kept()
         if not (other := self._other):
             return True

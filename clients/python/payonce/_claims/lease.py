@@ -27,8 +27,9 @@ class Lease:
         self._cancel_alarm = set_alarm(self._interval, self._tick)
 
     def stop(self) -> None:
-        self._is_stopped = True
-        self._cancel_alarm()
+        if not self._is_stopped:
+            self._is_stopped = True
+            self._cancel_alarm()
 
     async def drain(self) -> None:
         """Stops, and waits for the renewals that have started."""

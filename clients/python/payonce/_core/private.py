@@ -4,6 +4,7 @@ Each function explains why the public API is not enough. A member that the guard
 """
 
 import inspect
+import sys
 from collections.abc import Callable, Iterator
 from functools import cache
 from importlib import import_module
@@ -123,6 +124,30 @@ def get_session_connections(session: Any) -> dict[Any, Any]:
 def is_flushing(session: Any) -> bool:
     """Reports whether a SQLAlchemy session is flushing, from its private _flushing. No event ends a failed flush."""
     return bool(getattr(session, "_flushing", False))
+
+
+def watch_driver_access(connection_class: Any, note: Callable[[Any, bool], None]) -> bool:
+    """Wraps SQLAlchemy's Connection.connection, the property that leads to the driver, which has no event.
+
+    It calls note(connection, False) before the application gets the driver, and note(connection, True) before the
+    private Connection._commit_impl does. The public commit event would turn on all events of every connection.
+    It returns False, and changes nothing, if that method is missing.
+    """
+    plain = connection_class.connection
+    if not (isinstance(plain, property) and plain.fget and hasattr(connection_class, "_commit_impl")):
+        return False
+    get_plain = plain.fget
+
+    def get(connection: Any) -> Any:
+        caller = sys._getframe().f_back  # None in the greenlet of AsyncConnection.get_raw_connection
+        if not (caller and caller.f_globals.get("__name__", "").startswith(("sqlalchemy.", "payonce."))):
+            note(connection, False)
+        elif caller.f_code.co_name == "_commit_impl":
+            note(connection, True)
+        return get_plain(connection)
+
+    connection_class.connection = property(get, plain.fset, plain.fdel, plain.__doc__)
+    return True
 
 
 def wrap_checkout(transaction: Any, wrapper: Callable[[Callable[[], Any]], Any] | None) -> None:

@@ -1,12 +1,12 @@
 """Tells from SQL text whether it writes or commits."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Sequence
 from typing import Literal
 
 _EFFECT = re.compile(
     r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
-    r"(?:(COMMIT)|(?:WITH\b.*?[()]\s*)?(?:INSERT|UPDATE|DELETE|MERGE|CALL))\b",
+    r"(?:(COMMIT|END)|(?:WITH\b.*?[()]\s*)?(?:INSERT|UPDATE|DELETE|MERGE|CALL))\b",
     re.IGNORECASE | re.DOTALL,
 )
 _QUOTE_OR_COMMENT = re.compile(
@@ -16,8 +16,9 @@ _QUOTE_OR_COMMENT = re.compile(
 _AMBIGUOUS = re.compile(r"""\\['"]|/\*(?:(?!\*/).)*?/\*""", re.DOTALL)
 
 
-def list_effects(sql: str) -> Iterator[Literal["write", "commit"]]:
-    """Yields the effect of each statement that has one. Of ambiguous text, only the first statement counts."""
-    for statement in [sql] if _AMBIGUOUS.search(sql) else _QUOTE_OR_COMMENT.sub(" ", sql).split(";"):
-        if match := _EFFECT.match(statement):
-            yield "commit" if match[1] else "write"
+def list_effects(sql: str) -> Sequence[Literal["write", "commit"]]:
+    """Returns the effect of each statement that has one. Of ambiguous text, only the first statement counts."""
+    if ";" not in sql and sql.startswith(("SELECT ", "INSERT ", "UPDATE ", "DELETE ")):  # as the ORM sends them
+        return () if sql[0] == "S" else ("write",)
+    statements = [sql] if _AMBIGUOUS.search(sql) else _QUOTE_OR_COMMENT.sub(" ", sql).split(";")
+    return ["commit" if match[1] else "write" for match in map(_EFFECT.match, statements) if match]

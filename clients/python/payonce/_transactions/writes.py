@@ -1,20 +1,35 @@
-"""Finds the writes that a handler without transaction= leaves uncommitted in SQLAlchemy sessions. It sends no SQL."""
+"""Finds the writes that a handler without transaction= leaves uncommitted in SQLAlchemy sessions.
+
+An application can also commit without its session: with SQL text, on the Connection or on the driver. If it may have
+done so by the handler's end, the writes count as committed. After that, PostgreSQL is asked. Only such applications
+get any SQL from this module.
+"""
 
 import sys
 from collections.abc import Callable
 from contextlib import suppress
 from contextvars import ContextVar
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 from weakref import ref
 
 from .._core.errors import SetupError
-from .._core.private import get_session_connections, is_flushing, require_members
+from .._core.private import get_session_connections, is_flushing, require_members, watch_driver_access
+from . import transaction_ids
 from .sql_text import list_effects
 
-request_sessions: ContextVar[dict[int, ref[Any]] | None] = ContextVar("payonce_sessions", default=None)
-"""The sessions that have begun a transaction in this request. The references are weak, because some applications
-leave closing a session to the garbage collector."""
+
+class Sessions(dict[int, ref[Any]]):
+    """The sessions that have begun a transaction in one request.
+
+    The references are weak, because some applications leave closing a session to the garbage collector.
+    """
+
+    writes: "Writes | None" = None
+    """Set while the handler runs, and while its response waits for a commit."""
+
+
+request_sessions: ContextVar[Sessions | None] = ContextVar("payonce_sessions", default=None)
 _current: ContextVar["Writes | None"] = ContextVar("payonce_writes", default=None)
 is_listening = False
 
@@ -26,23 +41,24 @@ class _Mark:
     writes: "Writes"
     savepoint: Any
     """The savepoint of the first write, if any. Rolling it back undoes the later writes too."""
-    drivers: list[Any] = field(default_factory=list)
-    """The driver's connections that the writes were sent on."""
+    connections: dict[Any, int | None]
+    """The connections that writes were sent on, each with its transaction's ID if that has been read."""
 
 
 class Writes:
     """Watches one handler's writes from its claim on. Earlier writes do not count, because a retry makes them again."""
 
     has_written = has_committed = has_tried_commit = False
-    """has_committed is also true after a write outside a session's transaction, whose fate cannot be seen."""
+    """has_committed is also true after a write whose fate cannot be seen, as outside a session's transaction."""
     on_commit: Callable[[], object] = bool
     """Called, in any thread, when a session has committed writes of the handler."""
     on_late_commit: Callable[[], object] = bool
     """Called, in any thread, before the code around the handler commits such writes."""
 
-    def __init__(self) -> None:
-        self._sessions, self.is_watching = request_sessions.get(), True
+    def __init__(self, sessions: Sessions) -> None:
+        self._sessions, self.is_watching, sessions.writes = sessions, True, self
         self._earlier: dict[tuple[int, object], object] = {}  # holds each object, so that its ID is not reused
+        self._bypassed: list[tuple[Any, int]] = []  # the engine and ID of each transaction to ask about
         for session in self._list_sessions():
             if session.get_transaction():
                 self._earlier |= _find_changes(session)
@@ -52,42 +68,58 @@ class Writes:
         """Stops watching for new writes, and reports whether a session still has uncommitted ones."""
         is_open = False
         for session in self._list_sessions():
-            self._note_driver_commit(session, _is_idle)
             is_open |= bool(self._mark(session, needs_changes=True))
-        self.is_watching, self._earlier = False, {}
+        self.is_watching, self._earlier, self._sessions.writes = False, {}, None
         if is_open:  # the middleware may commit in this context
             _current.set(None)
         return is_open
 
-    def note_statement(self, connection: Any, sql: str) -> None:
-        """Runs before the SQL is sent."""
-        session, driver = self._find_session(connection), _get_driver(connection)
-        if session:  # this statement may begin a new transaction, which would hide that the last one has ended
-            self._note_driver_commit(session, lambda used: used is driver and _is_idle(used))
-        for effect in list_effects(sql):
-            if effect == "commit":
-                if session:
-                    self._note_driver_commit(session, lambda used: used is driver)
-            elif not session or getattr(connection.connection, "autocommit", False) is True:
-                self.has_committed = True
-            else:
-                mark = self._mark(session, needs_changes=bool(self._earlier) and is_flushing(session))
-                if mark and driver not in mark.drivers:
-                    mark.drivers.append(driver)
+    def watch_middleware(self, is_on: bool) -> None:
+        self._sessions.writes = self if is_on else None
 
-    def _note_driver_commit(self, session: Any, has_ended: Callable[[Any], bool]) -> None:
-        """Counts writes as committed if their transaction has ended without the session's knowledge."""
-        if (mark := _get_mark(session)) and mark.writes is self:
-            remaining = [driver for driver in mark.drivers if not has_ended(driver)]
-            if len(remaining) < len(mark.drivers):
-                self.has_committed, mark.drivers = True, remaining
-                if not remaining:
-                    _set_mark(session, None)
+    async def look_for_commit(self) -> None:
+        """Updates has_committed, if middleware may have committed without the session."""
+        for engine, transaction_id in self._bypassed:
+            if not self.has_committed and await transaction_ids.has_committed(engine, transaction_id):
+                self.has_committed = True
+
+    def note_write(self, connection: Any, is_own: bool) -> None:
+        """Runs before a write is sent. One that is not the handler's own may still flush the handler's objects."""
+        session = self._find_session(connection)
+        if not is_own:
+            mark = _get_mark(session) if session else None
+        elif not session or getattr(connection.connection.dbapi_connection, "autocommit", False) is True:
+            mark, self.has_committed = None, True
+        else:
+            mark = self._mark(session, needs_changes=bool(self._earlier) and is_flushing(session))
+        if mark:
+            mark.connections.setdefault(connection)
+            if _is_exposed(connection):
+                self.note_bypass(connection, is_commit=False)
+
+    def note_bypass(self, connection: Any, is_commit: bool) -> None:
+        """Runs before a commit on the connection, and when the application is able to commit on its driver."""
+        session = self._find_session(connection)
+        mark = _get_mark(session) if session and session.is_active else None  # it is inactive during its own commit
+        if not (mark and mark.writes is self and connection in mark.connections) or mark.connections[connection]:
+            return
+        if self.is_watching:
+            self.has_committed = True
+            if is_commit:
+                del mark.connections[connection]
+                if not mark.connections:
+                    _clear_mark(session)
+        elif transaction_id := transaction_ids.read_id(connection, assigns=True):
+            mark.connections[connection] = transaction_id
+            self._bypassed.append((connection.engine, transaction_id))
+        elif not (is_commit and transaction_ids.has_ids(connection)):  # else it has aborted, and will roll back
+            self.has_committed = True
+            self.on_commit()
 
     def _find_session(self, connection: Any) -> Any:
         """Returns the session that commits the connection's transaction, or None."""
-        for session in self._list_sessions():
-            if (entry := get_session_connections(session).get(connection)) and entry[2]:
+        for weak in list(self._sessions.values()):
+            if (session := weak()) and (entry := get_session_connections(session).get(connection)) and entry[2]:
                 return session
         return None
 
@@ -96,15 +128,20 @@ class Writes:
             return []
         return [session for weak in list(self._sessions.values()) if (session := weak()) is not None]
 
+    def _has_changes(self, session: Any) -> bool:
+        """Reports whether the session has unflushed changes from after the claim."""
+        return bool((not self._earlier and session.new) or _find_changes(session).keys() - self._earlier.keys())
+
     def _mark(self, session: Any, needs_changes: bool) -> _Mark | None:
         """Marks a session's transaction as having the handler's writes. Returns None if it has none."""
-        if not session.get_transaction():
+        if not (transaction := session.get_transaction()):
             return None
-        if not ((mark := _get_mark(session)) and mark.writes is self):
-            if needs_changes and _find_changes(session).keys() <= self._earlier.keys():
+        mark: _Mark | None = getattr(transaction, "_payonce_mark", None)
+        if not (mark and mark.writes is self):
+            if needs_changes and not self._has_changes(session):
                 return None
-            mark, self.has_written = _Mark(self, session.get_nested_transaction()), True
-            _set_mark(session, mark)
+            mark = transaction._payonce_mark = _Mark(self, session.get_nested_transaction(), {})
+            self.has_written = True
         return mark
 
 
@@ -112,24 +149,22 @@ def _get_mark(session: Any) -> _Mark | None:
     return getattr(session.get_transaction(), "_payonce_mark", None)
 
 
-def _set_mark(session: Any, mark: _Mark | None) -> None:
+def _clear_mark(session: Any) -> None:
     if transaction := session.get_transaction():
-        transaction._payonce_mark = mark
+        transaction._payonce_mark = None
 
 
-def _get_driver(connection: Any) -> Any:
-    return getattr(connection.connection, "driver_connection", None)
+def _is_exposed(connection: Any) -> bool:
+    """Reports whether the application has taken the connection's driver."""
+    return hasattr(connection, "_payonce_is_exposed")
 
 
-def _is_idle(driver: Any) -> bool:
-    """Reports whether a driver's connection is known to be outside a transaction."""
-    with suppress(Exception):  # another driver, or a closed connection
-        if hasattr(driver, "is_in_transaction"):  # asyncpg
-            return not driver.is_in_transaction()
-        if hasattr(driver, "in_transaction"):  # SQLite
-            return not driver.in_transaction
-        return bool(driver.info.transaction_status == 0)  # psycopg and psycopg2
-    return False
+def _has_uncommitted(session: Any, mark: _Mark) -> bool:
+    """Reports whether a marked session is known to have writes that no commit on the driver has saved."""
+    return not mark.connections or any(
+        not _is_exposed(connection) or _find_changes(session) or transaction_ids.read_id(connection, assigns=False)
+        for connection in mark.connections
+    )
 
 
 def _find_changes(session: Any) -> dict[tuple[int, object], object]:
@@ -148,9 +183,26 @@ def _note_session(session: Any, transaction: Any) -> None:
         sessions[id(session)] = ref(session)
 
 
+def _find_writes() -> Writes | None:
+    if (writes := _current.get()) and writes.is_watching:
+        return writes
+    return sessions.writes if (sessions := request_sessions.get()) else None
+
+
 def _note_statement(cursor: Any, statement: str, parameters: Any, context: Any) -> None:
-    if (writes := _current.get()) and writes.is_watching and context:
-        writes.note_statement(context.root_connection, statement)
+    if context and (writes := _find_writes()):
+        for effect in list_effects(statement):
+            if effect == "commit":
+                writes.note_bypass(context.root_connection, is_commit=True)
+            else:
+                writes.note_write(context.root_connection, writes.is_watching and _current.get() is writes)
+
+
+def _note_access(connection: Any, is_commit: bool) -> None:
+    if not is_commit:
+        connection._payonce_is_exposed = True
+    if writes := _find_writes():
+        writes.note_bypass(connection, is_commit)
 
 
 def _note_plain_statement(cursor: Any, statement: str, context: Any) -> None:
@@ -162,7 +214,8 @@ def _before_commit(session: Any) -> None:
     # A task that the handler has started still has the handler's context. No response stands for its commit.
     if mark and _current.get() is not mark.writes and not session.in_nested_transaction():
         mark.writes.has_tried_commit = True
-        mark.writes.on_late_commit()
+        if _has_uncommitted(session, mark):
+            mark.writes.on_late_commit()
 
 
 def _after_commit(session: Any) -> None:
@@ -182,7 +235,7 @@ def _after_rollback(session: Any) -> None:
         while savepoint and savepoint is not undone:
             savepoint = savepoint.parent
         if savepoint:
-            _set_mark(session, None)
+            _clear_mark(session)
 
 
 def listen() -> None:
@@ -197,7 +250,7 @@ def listen() -> None:
 
     with suppress(SetupError):  # a route without transaction= must work with any version
         require_members("session")
-        if hasattr(orm.Session, "in_nested_transaction"):
+        if hasattr(orm.Session, "in_nested_transaction") and watch_driver_access(engine.Connection, _note_access):
             event.listen(engine.Engine, "do_execute", _note_statement)
             event.listen(engine.Engine, "do_executemany", _note_statement)
             event.listen(engine.Engine, "do_execute_no_params", _note_plain_statement)

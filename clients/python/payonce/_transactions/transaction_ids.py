@@ -1,0 +1,50 @@
+"""Asks PostgreSQL what became of a transaction that the application may have committed without its session."""
+
+import asyncio
+from contextlib import closing, suppress
+from typing import Any
+
+from .._core.errors import log
+from .._core.private import create_engine_connection
+from .._postgres.deadline import FINISH_TIMEOUT
+
+
+def has_ids(connection: Any) -> bool:
+    dialect = connection.dialect
+    return bool(dialect.name == "postgresql" and (dialect.server_version_info or ()) >= (13,))
+
+
+def read_id(connection: Any, assigns: bool) -> int | None:
+    """Returns the ID of a SQLAlchemy connection's transaction. Call it where the application uses that connection.
+
+    Without assigns, only a transaction that has written has an ID. The result is also None after an error.
+    """
+    if has_ids(connection) and connection.in_transaction():
+        function = "pg_current_xact_id" if assigns else "pg_current_xact_id_if_assigned"
+        # On a standby, either function would fail, and so abort the application's transaction.
+        query = f"SELECT CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN pg_catalog.{function}()::text END"
+        with suppress(Exception):
+            return int(_fetch(connection.connection, query))
+    return None
+
+
+async def has_committed(engine: Any, transaction_id: int) -> bool:
+    """Asks on a new connection, because the guard's database may be another server, and the engine's pool full."""
+    from sqlalchemy.util import greenlet_spawn
+
+    def ask() -> Any:
+        with closing(create_engine_connection(engine)) as driver:
+            return _fetch(driver, f"SELECT pg_catalog.pg_xact_status('{transaction_id}')")
+
+    try:
+        asking = greenlet_spawn(ask) if engine.dialect.is_async else asyncio.to_thread(ask)
+        return bool(await asyncio.wait_for(asking, FINISH_TIMEOUT) == "committed")
+    except Exception as error:
+        log.error("could not learn whether middleware has committed a handler's writes: %r", error)
+        return False
+
+
+def _fetch(driver: Any, query: str) -> Any:
+    with closing(driver.cursor()) as cursor:
+        cursor.execute(query)
+        return cursor.fetchone()[0]
