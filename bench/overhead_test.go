@@ -236,6 +236,7 @@ func TestOverheadOnTheUsersServer(t *testing.T) {
 		defer func() { _ = wire.Close() }()
 		screen, progress, err := runOverhead(t, nil, "--database-url", s.as("creator", wire.Address())+"&dbname=shop")
 		require.NoError(t, err, progress)
+		t.Log(screen)
 		require.Contains(t, progress, `DROP DATABASE "payonce_overhead_killed";`)
 		for _, label := range append(guardRows, "guard's share of a charge", "whole charge") {
 			_, verdict := readRow(t, screen, label)
