@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -15,7 +14,7 @@ import (
 )
 
 const (
-	// payAfter is how long a buyer takes to pay.
+	// payAfter is how long a buyer takes to pay. It is too short for the reconciler to query the charge.
 	payAfter = 500 * time.Millisecond
 	// abandonedLifetime is short, so that abandoned orders expire while the measurement is still running.
 	abandonedLifetime = 2500 * time.Millisecond
@@ -53,8 +52,7 @@ func (w *sale) buy(ctx context.Context, t *trial, b buyer, arrival time.Time) er
 	} else if b.leavesCharge {
 		expiry = time.Now().Add(abandonedLifetime)
 	}
-	got, err := w.api.postOnce(ctx, "/v1/orders", "order-"+orderID, fmt.Appendf(nil,
-		`{"order_id":%q,"amount":1000,"currency":"USD","items":[{"sku":"hot","quantity":1}],"expires_at":%q}`, orderID, expiry.Format(time.RFC3339Nano)))
+	got, err := w.api.postOnce(ctx, "/v1/orders", "order-"+orderID, w.encodeOrder(orderID, expiry))
 	if got.status != http.StatusCreated {
 		return t.recordRejection(got, err, arrival, expiry)
 	}
@@ -67,18 +65,17 @@ func (w *sale) buy(ctx context.Context, t *trial, b buyer, arrival time.Time) er
 		return t.recordRejection(got, err, arrival, expiry)
 	}
 	if b.leavesCharge {
+		t.record(leftCharge, arrival)
 		return nil
 	}
-	var charge struct {
-		TradeNo string `json:"trade_no"`
-	}
-	if err := json.Unmarshal(got.body, &charge); err != nil {
-		return fmt.Errorf("decode a charge: %w", err)
+	trade, err := decodeTrade(got.body)
+	if err != nil {
+		return err
 	}
 	time.Sleep(payAfter)
 	w.await(webhook{"order_confirmation", orderID}, t, confirmed, time.Now())
 	t.record(paid, arrival)
-	return w.provider.Act("stripe", charge.TradeNo, "pay")
+	return w.provider.Act(w.providerName, trade, "pay")
 }
 
 var errRetryDiffers = errors.New("a charge and its retry got different responses")
@@ -86,7 +83,7 @@ var errRetryDiffers = errors.New("a charge and its retry got different responses
 // charge sends the charge request, and sends it again if this buyer retries. Whichever request claims the key first
 // creates the charge. The other gets a 409 or a replay.
 func (w *sale) charge(ctx context.Context, t *trial, b buyer, orderID string, arrival time.Time) (answer, error) {
-	request := fmt.Appendf(nil, `{"order_id":%q,"provider":"stripe","method":"element","amount":1000,"currency":"USD"}`, orderID)
+	request := w.encodeCharge(orderID)
 	recordCharged := sync.OnceFunc(func() { t.record(charged, arrival) })
 	var first, second answer
 	var sending errgroup.Group

@@ -14,13 +14,12 @@ const initialStock = 100_000_000
 
 // checkout is a way to pay for an existing order, in which the provider reports the payment by webhook.
 type checkout struct {
-	Name                       string
-	provider, method, currency string
+	providerName, method, currency string
 }
 
 var (
-	alipayCode    = checkout{Name: "Alipay", provider: "alipay", method: "precreate", currency: "CNY"}
-	stripeElement = checkout{Name: "Stripe", provider: "stripe", method: "element", currency: "USD"}
+	alipayCode    = checkout{providerName: "alipay", method: "precreate", currency: "CNY"}
+	stripeElement = checkout{providerName: "stripe", method: "element", currency: "USD"}
 )
 
 // addStock stores the one SKU that the orders buy.
@@ -37,7 +36,7 @@ func (c checkout) encodeOrder(orderID string, expiry time.Time) []byte {
 
 func (c checkout) encodeCharge(orderID string) []byte {
 	return fmt.Appendf(nil, `{"order_id":%q,"provider":%q,"method":%q,"amount":1000,"currency":%q,"subject":"Tea"}`,
-		orderID, c.provider, c.method, c.currency)
+		orderID, c.providerName, c.method, c.currency)
 }
 
 // decodeTrade returns the ID by which the simulated provider knows a charge. Alipay assigns none before the scan.

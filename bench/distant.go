@@ -65,6 +65,7 @@ func measureDistant(ctx context.Context, s *suite.Suite) error {
 		return err
 	}
 	return runApps(ctx, s, versions[:1], nil, func(ops, _ [][]*load.Op) error {
+		ops = omitMixed(ops)
 		if err := compareFrameworks(ctx, s, "distant", distantPace, ops); err != nil {
 			return err
 		}

@@ -18,14 +18,17 @@ type framework struct {
 	app      string
 	language string
 	hasJIT   bool
+	// HasTextbook means that the app has the textbook guard. All routes that need no payonce then run in a second
+	// process, because payonce's SQLAlchemy listeners slow down every route of theirs.
+	HasTextbook bool
 }
 
 // peer is a library with the route that it guards.
 type peer struct{ Name, Route string }
 
 var frameworks = []framework{
-	{Name: "FastAPI with SQLAlchemy", app: "fastapi_sync", language: "Python"},
-	{Name: "FastAPI with async SQLAlchemy", app: "fastapi_async", language: "Python", Peers: []peer{
+	{Name: "FastAPI with SQLAlchemy", app: "fastapi_sync", language: "Python", HasTextbook: true},
+	{Name: "FastAPI with async SQLAlchemy", app: "fastapi_async", language: "Python", HasTextbook: true, Peers: []peer{
 		{"`asgi-idempotency-header` on Redis", routePeer},
 	}},
 	{Name: "Django", app: "django", language: "Python"},
@@ -59,6 +62,8 @@ const (
 	// floorSuffix ends the name of a floor route. For example, "transaction-floor" has the handler of "transaction",
 	// but replaces the guard with one INSERT and one UPDATE.
 	floorSuffix = "-" + routeFloor
+	// textbookSuffix ends the name of a route that has the textbook guard instead.
+	textbookSuffix = "-textbook"
 	// releasedPrefix is put before a route's name if the app runs on the packages of comparedRelease.
 	releasedPrefix = "release "
 )
@@ -89,7 +94,10 @@ var (
 // Released returns this mode's route on the packages of comparedRelease.
 func (m mode) Released() string { return releasedPrefix + m.Route }
 
-// compare pairs a route with its baseline, which is the unguarded route of the same process.
+// Textbook returns the route that makes this mode's commits with the textbook guard.
+func (m mode) Textbook() string { return strings.TrimSuffix(m.Floor, floorSuffix) + textbookSuffix }
+
+// compare pairs a route with its baseline, which is the unguarded route of the same app and version.
 func (f framework) compare(route string) comparison {
 	baseline := routeUnguarded
 	if strings.HasSuffix(route, routeMixed) {
@@ -106,6 +114,9 @@ func (f framework) compare(route string) comparison {
 func (f framework) nameRatio(route, rival string) string {
 	return nameOperation(f.Name, route) + ": added p50 / " + rival
 }
+
+// frameworkRounds keeps the longest experiment under ten minutes.
+const frameworkRounds = 7
 
 // measureFrameworks measures a route that writes through an ORM, with the database on the same machine.
 func measureFrameworks(ctx context.Context, s *suite.Suite) error {
@@ -124,11 +135,21 @@ func measureFrameworks(ctx context.Context, s *suite.Suite) error {
 	}
 	peers := peerSettings{routePeer: "redis://" + redis, routeIdempot: idempot}
 	return runApps(ctx, s, versions, peers, func(ops, withReplays [][]*load.Op) error {
-		if err := compareFrameworks(ctx, s, "frameworks", backToBack, withReplays); err != nil {
+		err := compareFrameworks(ctx, s, "frameworks", backToBack.withRounds(frameworkRounds), withReplays)
+		if err != nil {
 			return err
 		}
-		return compareFrameworks(ctx, s, "frameworks", paced, ops)
+		return compareFrameworks(ctx, s, "frameworks", paced.withRounds(frameworkRounds), omitMixed(ops))
 	})
+}
+
+// omitMixed returns the groups without their mixed traffic, which is measured only back to back.
+func omitMixed(groups [][]*load.Op) (kept [][]*load.Op) {
+	for _, group := range groups {
+		isMixed := func(op *load.Op) bool { return strings.Contains(op.Name, routeMixed) }
+		kept = append(kept, slices.DeleteFunc(slices.Clone(group), isMixed))
+	}
+	return kept
 }
 
 func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p pace, ops [][]*load.Op) error {
@@ -140,7 +161,10 @@ func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p
 			p.recordAdded(s, experiment, f.compare(route))
 		}
 		for _, m := range allModes {
-			for _, rival := range []string{m.Released(), routePeer, routeIdempot} {
+			if s.Result.Lookup(p.condition(experiment), f.compare(m.Route).operation) == nil {
+				continue
+			}
+			for _, rival := range []string{m.Released(), m.Textbook(), routePeer, routeIdempot} {
 				p.recordRatio(s, experiment, f.nameRatio(m.Route, rival), f.compare(m.Route), f.compare(rival))
 			}
 		}
@@ -153,5 +177,6 @@ func listComparedRoutes() (routes []string) {
 	for _, m := range allModes {
 		routes = append(routes, m.Route, m.Released())
 	}
-	return append(routes, routeTransaction+floorSuffix, routeSeparate+floorSuffix, routePeer, routeIdempot, routeReplay)
+	return append(routes, routeTransaction+floorSuffix, routeSeparate+floorSuffix,
+		routeTransaction+textbookSuffix, routeSeparate+textbookSuffix, routePeer, routeIdempot, routeReplay)
 }

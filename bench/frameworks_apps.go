@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,8 +31,9 @@ const (
 type runningApp struct {
 	framework
 	version *packageVersion
-	client  *harness
-	ops     []*load.Op
+	// client reaches the routes that payonce guards, and plain all others. Most apps serve both in one process.
+	client, plain *harness
+	ops           []*load.Op
 	// replay repeats a completed request. It is nil if the app runs on comparedRelease.
 	replay *load.Op
 }
@@ -86,14 +88,14 @@ func groupOperations(apps []*runningApp) (ops, withReplays [][]*load.Op) {
 	return ops, withReplays
 }
 
-// build builds the app and returns its command. A later experiment in the same run reuses the build in the app's
-// folder.
-func (a *runningApp) build(ctx context.Context, s *suite.Suite) ([]string, error) {
+// build builds an app of build.sh and returns its command. A later experiment in the same run reuses the build in the
+// app's folder.
+func (a *runningApp) build(ctx context.Context, s *suite.Suite, app string) ([]string, error) {
 	root, err := findRoot(ctx)
 	if err != nil {
 		return nil, err
 	}
-	dir := filepath.Join(s.Postgres.Dir(), strings.ReplaceAll(a.version.prefix+a.app, " ", "-"))
+	dir := filepath.Join(s.Postgres.Dir(), strings.ReplaceAll(a.version.prefix+app, " ", "-"))
 	file := filepath.Join(dir, "command")
 	if command, err := os.ReadFile(filepath.Clean(file)); err == nil {
 		return strings.Split(string(command), "\n"), nil
@@ -101,34 +103,55 @@ func (a *runningApp) build(ctx context.Context, s *suite.Suite) ([]string, error
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
 	}
-	command, err := process.Run(ctx, root, "bench/apps/build.sh", a.app, a.version.clients, dir)
+	command, err := process.Run(ctx, root, "bench/apps/build.sh", app, a.version.clients, dir)
 	if err != nil {
 		return nil, err
 	}
 	return strings.Split(command, "\n"), os.WriteFile(file, []byte(command), 0o600)
 }
 
-func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, peers peerSettings) error {
-	name := a.version.prefix + a.Name
-	command, err := a.build(ctx, s)
+func (a *runningApp) startProcess(
+	ctx context.Context, s *suite.Suite, servers *fleet, peers peerSettings, app string,
+) (*harness, error) {
+	name := a.version.prefix + app
+	command, err := a.build(ctx, s, app)
 	if err != nil {
-		return fmt.Errorf("build %s: %w", name, err)
+		return nil, fmt.Errorf("build %s: %w", name, err)
 	}
+	return servers.startApp(ctx, name, command, "DATABASE_URL="+a.version.db.AppURL,
+		"OWNER_DATABASE_URL="+a.version.db.URL, "REDIS_URL="+peers[routePeer], "IDEMPOT_FOLDER="+peers[routeIdempot])
+}
+
+// findClient returns the client of the process that serves a route.
+func (a *runningApp) findClient(route string) *harness {
+	if slices.ContainsFunc(modes, func(m mode) bool { return m.Route == route }) {
+		return a.client
+	}
+	return a.plain
+}
+
+func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, peers peerSettings) (err error) {
 	routes := []string{routeUnguarded, routeCheckout, routeTransaction, routeSeparate}
 	if a.version.isReleased() {
 		peers = nil
 	} else {
 		routes = append(routes, routeTransaction+floorSuffix, routeSeparate+floorSuffix)
+		if a.HasTextbook {
+			routes = append(routes, routeTransaction+textbookSuffix, routeSeparate+textbookSuffix)
+		}
 	}
 	for _, p := range a.Peers {
 		if peers[p.Route] != "" {
 			routes = append(routes, p.Route)
 		}
 	}
-	a.client, err = servers.startApp(ctx, name, command, "DATABASE_URL="+a.version.db.AppURL,
-		"OWNER_DATABASE_URL="+a.version.db.URL, "REDIS_URL="+peers[routePeer], "IDEMPOT_FOLDER="+peers[routeIdempot])
-	if err != nil {
+	if a.client, err = a.startProcess(ctx, s, servers, peers, a.app); err != nil {
 		return err
+	}
+	if a.plain = a.client; a.HasTextbook {
+		if a.plain, err = a.startProcess(ctx, s, servers, peers, a.app+"_plain"); err != nil {
+			return err
+		}
 	}
 	for _, route := range routes {
 		a.ops = append(a.ops, a.newOperation(route))
@@ -146,18 +169,19 @@ func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, 
 // newOperation returns an operation that sends a new key to a route in each call. On a guarded route, the first call
 // sends its request twice and checks that both responses are equal.
 func (a *runningApp) newOperation(route string) *load.Op {
+	h := a.findClient(route)
 	replays := route != routeUnguarded && !strings.HasSuffix(route, floorSuffix)
 	return load.NewOp(nameOperation(a.Name, a.version.prefix+route), func(ctx context.Context, _ int, number int64) error {
 		key := uuid.NewString()
-		first, err := a.client.post(ctx, "/"+route, key, body(key, 1000))
+		first, err := h.post(ctx, "/"+route, key, body(key, 1000))
 		if err := first.expect(err, http.StatusCreated, "", nil); err != nil || !replays || number > 1 {
 			return err
 		}
-		again, err := a.client.post(ctx, "/"+route, key, body(key, 1000))
+		again, err := h.post(ctx, "/"+route, key, body(key, 1000))
 		// idempot-js stores a response only after sending it, so a prompt retry can find its key still held.
 		for try := 0; route == routeIdempot && again.status == http.StatusConflict && try < 100; try++ {
 			time.Sleep(100 * time.Millisecond)
-			again, err = a.client.post(ctx, "/"+route, key, body(key, 1000))
+			again, err = h.post(ctx, "/"+route, key, body(key, 1000))
 		}
 		if err == nil && (again.status != first.status || !bytes.Equal(again.body, first.body)) {
 			return fmt.Errorf("the retry got %d %s, not %d %s", again.status, again.body, first.status, first.body)
@@ -170,10 +194,11 @@ func (a *runningApp) newOperation(route string) *load.Op {
 // timed, because the guard's prepared statements can also slow the first one down. The query "mixed" lets an app use
 // a second pool, so that these reads do not disturb its other routes.
 func (a *runningApp) newMixedOperation(name, route string) *load.Op {
-	write := a.client.postNew("/"+route+"?mixed", body)
+	h := a.findClient(route)
+	write := h.postNew("/"+route+"?mixed", body)
 	name = nameOperation(a.Name, a.version.prefix+name)
 	return load.NewOp(name, func(ctx context.Context, client int, number int64) error {
-		got := a.client.client.Get(ctx, "/"+route+"-read?mixed")
+		got := h.client.Get(ctx, "/"+route+"-read?mixed")
 		if err := (answer{status: got.Status, body: []byte(got.Body)}).expect(got.Err, http.StatusOK, "", nil); err != nil {
 			return err
 		}
@@ -214,6 +239,7 @@ func checkAppWrites(ctx context.Context, v *packageVersion, apps []*runningApp) 
 		{"keys with a note", "guard.idempotency_keys WHERE note IS NOT NULL", 0},
 		{"keys that had a note", "guard.idempotency_keys WHERE deadline IS NOT NULL", countCalls(ops, routeCheckout)},
 		{"floor rows", "floor_keys WHERE body IS NOT NULL", countCalls(ops, floorSuffix)},
+		{"textbook keys", "textbook_keys WHERE completed_at IS NOT NULL", countCalls(ops, textbookSuffix)},
 		{"orders", "orders", countCalls(ops, "") + replayedKeys},
 	})
 }

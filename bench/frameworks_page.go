@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/payonce/payonce/bench/internal/report"
 )
@@ -11,6 +12,14 @@ func (page) Paced() pace             { return paced }
 func (page) Modes() []mode           { return modes }
 func (page) AllModes() []mode        { return allModes }
 func (page) Workloads() []workload   { return workloads }
+
+// OrderRows returns the names of the order experiment's instruction counts.
+func (page) OrderRows() (names []string) {
+	for _, step := range orderSteps {
+		names = append(names, step.name)
+	}
+	return append(names, figureWholeOrder)
+}
 
 func (p page) findFramework(experiment string, f framework, route string, at pace) (report.Figure, bool) {
 	return p.Figure(experiment, report.AddedName(f.compare(route).operation, 50), at.Name)
@@ -37,18 +46,29 @@ func (p page) UnguardedIn(experiment string, f framework, at pace) string {
 	return p.Median(experiment, nameOperation(f.Name, routeUnguarded), at)
 }
 
+// countAdded returns how many round trips or commits a route adds in a framework.
+func (p page) countAdded(f framework, route, column string) (float64, bool) {
+	of, ok := p.Figure("distant", f.compare(route).operation, column)
+	baseline, _ := p.Figure("distant", f.compare(route).baseline, column)
+	return of.Value - baseline.Value, ok
+}
+
 // TrafficIn formats the round trips and the commits that a route adds in a framework.
 func (p page) TrafficIn(f framework, route string) string {
-	var added []any
-	for _, column := range []string{figureRoundTrips, figureCommits} {
-		of, ok := p.Figure("distant", f.compare(route).operation, column)
-		if !ok {
-			return notMeasured
-		}
-		baseline, _ := p.Figure("distant", f.compare(route).baseline, column)
-		added = append(added, of.Value-baseline.Value)
+	roundTrips, ok := p.countAdded(f, route, figureRoundTrips)
+	if !ok {
+		return notMeasured
 	}
-	return fmt.Sprintf("%g / %g", added...)
+	commits, _ := p.countAdded(f, route, figureCommits)
+	return fmt.Sprintf("%g / %g", roundTrips, commits)
+}
+
+// CountCheckoutTrips returns how many more round trips an app's safe checkout takes than `transaction` alone.
+func (p page) CountCheckoutTrips(app string) int {
+	f := frameworks[slices.IndexFunc(frameworks, func(f framework) bool { return f.app == app })]
+	checkout, _ := p.countAdded(f, routeCheckout, figureRoundTrips)
+	transaction, _ := p.countAdded(f, routeTransaction, figureRoundTrips)
+	return int(checkout - transaction)
 }
 
 // FormatTime formats the p50 that the guard adds, with its confidence interval.

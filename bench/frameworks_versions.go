@@ -18,6 +18,15 @@ const comparedVersion = "0.9.0"
 
 var comparedRelease = upgrade.Releases[8]
 
+// textbookAppTable is the table of bench/apps/python/textbook.py.
+const textbookAppTable = `CREATE TABLE textbook_keys (
+    id uuid PRIMARY KEY DEFAULT gen_random_uuid(), key text NOT NULL UNIQUE,
+    request_path text NOT NULL, request_hash text NOT NULL, response_status integer, response_body jsonb,
+    locked_at timestamptz, completed_at timestamptz, created_at timestamptz NOT NULL DEFAULT now(),
+    expires_at timestamptz NOT NULL);
+CREATE INDEX ON textbook_keys (expires_at);
+GRANT SELECT, INSERT, UPDATE, DELETE ON textbook_keys TO payonce_app`
+
 // packageVersion is one version of the packages, with a database that has that version's SQL.
 type packageVersion struct {
 	// clients is the folder that contains the packages. prefix is put before the names of this version's routes.
@@ -69,5 +78,6 @@ func (v *packageVersion) install(ctx context.Context, server *benchdb.Server, da
 	if v.db, err = server.EmptyDatabase(ctx, database); err != nil {
 		return err
 	}
-	return errors.Join(v.db.Exec(ctx, string(script)), v.db.Grant(ctx, "guard"), v.db.Exec(ctx, appTables), v.db.Exec(ctx, change))
+	return errors.Join(v.db.Exec(ctx, string(script)), v.db.Grant(ctx, "guard"), v.db.Exec(ctx, appTables),
+		v.db.Exec(ctx, textbookAppTable), v.db.Exec(ctx, change))
 }

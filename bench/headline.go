@@ -7,7 +7,7 @@ import (
 	"github.com/payonce/payonce/bench/internal/report"
 )
 
-// headline is a row of the summary table: a way to use the guard, or all apps of a language.
+// headline is what gets a verdict: a way to use the guard, or all apps of a language.
 type headline struct {
 	Name       string
 	experiment string
@@ -16,7 +16,22 @@ type headline struct {
 
 type guardedRoute struct{ guard, floor comparison }
 
-func (page) Headlines() []headline { return listHeadlines() }
+// Ways returns the rows that need no package.
+func (page) Ways() []headline {
+	return slices.DeleteFunc(listHeadlines(), func(row headline) bool { return row.experiment != "latency" })
+}
+
+// JudgeFramework is JudgeHeadline for one app.
+func (p page) JudgeFramework(f framework) string {
+	return p.JudgeHeadline(headline{experiment: "frameworks", routes: f.listRoutes()})
+}
+
+func (f framework) listRoutes() (routes []guardedRoute) {
+	for _, m := range modes {
+		routes = append(routes, guardedRoute{f.compare(m.Route), f.compare(m.Floor)})
+	}
+	return routes
+}
 
 func listHeadlines() (rows []headline) {
 	for _, u := range usages {
@@ -31,9 +46,7 @@ func listHeadlines() (rows []headline) {
 			rows = append(rows, headline{Name: f.language, experiment: "frameworks"})
 		}
 		row := &rows[len(rows)-1]
-		for _, m := range modes {
-			row.routes = append(row.routes, guardedRoute{f.compare(m.Route), f.compare(m.Floor)})
-		}
+		row.routes = append(row.routes, f.listRoutes()...)
 	}
 	return rows
 }
@@ -42,42 +55,30 @@ func (p page) findMedian(row headline, c comparison, at pace) (report.Figure, bo
 	return p.Figure(row.experiment, report.AddedName(c.operation, 50), at.Name)
 }
 
-// findSlowest returns the route of a row that adds the most time, and its p50.
-func (p page) findSlowest(row headline, at pace) (slowest guardedRoute, median float64, found bool) {
-	for _, route := range row.routes {
-		if added, ok := p.findMedian(row, route.guard, at); ok && (!found || added.Value > median) {
-			slowest, median, found = route, added.Value, true
+// FormatWay formats two cells: the p50 that a way adds, and the p50 that its floor adds.
+func (p page) FormatWay(way headline, at pace) string {
+	format := func(c comparison) string {
+		if added, ok := p.findMedian(way, c, at); ok {
+			return fmt.Sprintf("%.2f", added.Value)
 		}
+		return notMeasured
 	}
-	return slowest, median, found
+	return format(way.routes[0].guard) + " | " + format(way.routes[0].floor)
 }
 
-// FormatSlowest formats two cells: the p50 that a row's slowest route adds, and the p50 that its floor adds.
-func (p page) FormatSlowest(row headline, at pace) string {
-	route, median, found := p.findSlowest(row, at)
-	if !found {
-		return notMeasured + " | " + notMeasured
-	}
-	if floor, ok := p.findMedian(row, route.floor, at); ok {
-		return fmt.Sprintf("%.2f | %.2f", median, floor.Value)
-	}
-	return fmt.Sprintf("%.2f | %s", median, notMeasured)
-}
-
-// FormatRange formats the lowest and the highest p50 of the named rows' slowest routes, at either pace.
+// FormatRange formats the lowest and the highest p50 that any route of the named rows adds, at either pace.
 func (p page) FormatRange(format string, names ...string) string {
 	var medians []float64
 	for _, row := range listHeadlines() {
-		for _, at := range paces {
-			if _, median, found := p.findSlowest(row, at); found && slices.Contains(names, row.Name) {
-				medians = append(medians, median)
+		for _, route := range row.routes {
+			for _, at := range paces {
+				if added, ok := p.findMedian(row, route.guard, at); ok && slices.Contains(names, row.Name) {
+					medians = append(medians, added.Value)
+				}
 			}
 		}
 	}
-	if len(medians) == 0 {
-		return notMeasured
-	}
-	return fmt.Sprintf(format, slices.Min(medians), slices.Max(medians))
+	return formatSpan(format, medians)
 }
 
 // ListJudged returns the names of the rows for which JudgeHeadline has one of the verdicts.

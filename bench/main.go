@@ -40,7 +40,9 @@ func experiments() []experiment {
 		{"distant", "the same with 1 ms more for each round trip and flush; counts both", measureDistant, ""},
 		{"servers", "requests per second of serve and proxy", measureServers, ""},
 		{"peers", "the textbook's SQL, Redis, DBOS and River", measurePeers, ""},
-		{"peak", "a flash sale from order to confirmation, below and above capacity", measurePeak, ""},
+		{"capacity", "the highest rate of buyers that a flash sale sustains", measureCapacity, comparedVersion},
+		{"peak", "a flash sale from order to confirmation, below and above capacity", measurePeak, comparedVersion},
+		{"alipay", "the capacity and the costs of a flash sale with Alipay's QR codes", measureAlipay, ""},
 		{"fulltable", "latency and WAL of a request with ten million keys in the table", measureFullTable, ""},
 	}
 }
@@ -85,7 +87,8 @@ func newRun() *cobra.Command {
 	}
 	o.flags(cmd)
 	cmd.Flags().Float64Var(&o.scale, "scale", 1, "stretches every measurement; 1 is the reference")
-	cmd.Flags().Float64Var(&o.capacity, "capacity", 0, "orders per second that peak takes as the capacity (default: search for it)")
+	cmd.Flags().Float64Var(&o.capacity, "capacity", 0,
+		"orders per second that peak and alipay take as the capacity (default: search for it)")
 	cmd.Flags().Int64Var(&o.keys, "most-keys", 1e7, "size of the largest table; 100000000 takes 90 GB and an hour")
 	cmd.Flags().StringVar(&o.out, "out", "", "folder for the results (default: none are stored)")
 	cmd.Flags().BoolVar(&o.update, "update", false, "replace the experiments' results in "+resultsFolder)

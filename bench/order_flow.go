@@ -59,7 +59,7 @@ func (heldWebhooks) Observe(_, _, _ string)         {}
 
 // withOrderFlow warms a flow up and runs the given function. It then checks that every order was paid once.
 func withOrderFlow(ctx context.Context, db *benchdb.DB, do func(*orderFlow) error) error {
-	keys, err := pspsim.NewKeys()
+	keys, err := newProviderKeys()
 	if err := errors.Join(err, storeAPIKey(ctx, db), addStock(ctx, db)); err != nil {
 		return err
 	}
@@ -175,7 +175,7 @@ func (f *orderFlow) charge(ctx context.Context, orders []flowOrder) error {
 
 func (f *orderFlow) pay(ctx context.Context, orders []flowOrder) error {
 	for _, o := range orders {
-		if err := f.provider.Act(alipayCode.provider, o.trade, "pay"); err != nil {
+		if err := f.provider.Act(alipayCode.providerName, o.trade, "pay"); err != nil {
 			return err
 		}
 		if len(f.webhooks) != 1 {

@@ -74,7 +74,8 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 	files, err := renderFiles(r, os.DirFS(".."))
 	require.NoError(t, err)
 	for _, want := range []string{
-		"| Django | – | 1.75 ms (1.65 to 1.85) | – | 1.75 ms (1.65 to 1.85) | 1 / 1 | 2.15 ms (2.05 to 2.25) | – |",
+		"| Django | – | 1.75 ms (1.65 to 1.85) | – | 1.75 ms (1.65 to 1.85) | 1 / 1 | " +
+			"2.15 ms (2.05 to 2.25) | – | only back to back |",
 		"| proxy | 0.75 | 0.30 | 2.75 | 0.30 | only back to back |",
 		"median is 0.35 ms (0.25 to 0.45) back to back, and 2.35 ms (2.25 to 2.45) paced",
 	} {
@@ -89,15 +90,16 @@ func TestTheConclusionFollowsTheFigures(t *testing.T) {
 		require.Contains(t, files[detailsFile], want)
 	}
 	require.NotContains(t, files[detailsFile], "on Redis |", "a library that was not measured has no row")
-	require.Contains(t, files[documentFile], "| Python | 1.15 | 0.30 | 2.15 | 0.30 | only back to back |")
+	require.Equal(t, "0.55 to 2.15", page{Result: r}.FormatRange("%.2f to %.2f", "Python"))
+	require.Contains(t, files[documentFile], "A package adds 0.6 to 2.")
 	require.Contains(t, files[documentFile],
 		"| payment API: the guard's share | 1.15 | – | 3.15 | – | only back to back |")
 	require.Contains(t, files["README.md"], "the guard takes 1.15 to 3.15 ms")
-	require.Contains(t, files["README.md"], "under 2 ms: every way to use payonce misses it.\n")
+	require.Contains(t, files["README.md"], "in every setup: every way to use payonce misses it.\n")
 	require.NotRegexp(t, "meets? it", files["README.md"])
 	require.Equal(t, "Intel Xeon, 2.00GHz", page{}.FormatProcessor("Intel(R) Xeon(R) Processor @ 2.00GHz"))
 	require.Contains(t, files["README.zh-CN.md"], "守卫占 1.15 至 3.15 ms")
-	_, err = page{Result: r}.quoteInReadme("README.md", "# A README without the line about latency")
+	_, err = page{Result: r}.fillPassage("README.md", "# A README without the line about latency")
 	require.Error(t, err)
 }
 

@@ -1,9 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"runtime/debug"
 	"slices"
 	"time"
 
@@ -18,63 +18,80 @@ import (
 // drainTimeout is how long a trial waits for outstanding merchant webhooks before it fails.
 const drainTimeout = 5 * time.Minute
 
-// peakLoads are the arrival rates in percent of capacity, with the seconds measured in each round.
-var peakLoads = []struct{ percent, seconds float64 }{{80, 15}, {100, 8}, {300, 8}}
+// saleLoad is an arrival rate in percent of capacity, with the seconds measured in each round.
+type saleLoad struct{ percent, seconds float64 }
 
-// measurePeak finds the capacity of a flash sale, then runs it below, at and above that rate.
+var peakLoads = []saleLoad{{80, 10}, {100, 6}, {300, 6}}
+
+// The names of the figures that the pages quote outside the table of a sale.
+const (
+	figureDatabaseTime = "PostgreSQL's CPU time per buyer"
+	figureServerTime   = "the server's CPU time per buyer"
+	figureWAL          = "WAL per buyer"
+)
+
+// measurePeak runs a flash sale below, at and above its capacity. comparedRelease then gets the same buyers.
 func measurePeak(ctx context.Context, s *suite.Suite) error {
-	// Collect garbage less often. The simulator keeps every payment in memory, and scanning that heap would take CPU
-	// time from the server.
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
-	return withSale(ctx, s, func(w *sale) (err error) {
-		capacity := s.Capacity
+	searched, _ := s.Result.Figure("capacity", figureCapacity, columnGuard)
+	capacity, rounds := cmp.Or(s.Capacity, searched.Value), scaleRounds(s, 2)
+	err := withSale(ctx, s, installCurrent, stripeElement, func(w *sale) (err error) {
 		if capacity == 0 {
-			capacity, err = searchCapacity(func(rate float64) (bool, error) {
-				t, err := w.runTrial(ctx, s, rate, 3, 0)
-				return err == nil && t.isSustained(), err
-			})
-			if err != nil {
+			if capacity, err = w.findCapacity(ctx, s, 0); err != nil {
 				return err
 			}
 		}
-		s.Figure("peak", "capacity", capacity, "orders/s", "")
-		trials := make([][]*trial, len(peakLoads))
-		for round := range min(3, max(1, int(3*s.Scale))) {
-			for i, l := range peakLoads {
-				t, err := w.runTrial(ctx, s, capacity*l.percent/100, l.seconds, round)
-				if err != nil {
-					return err
-				}
-				trials[i] = append(trials[i], t)
-			}
+		s.Figure("peak", figureCapacity, capacity, "orders/s", "")
+		if err := w.runLoads(ctx, s, "peak", "", peakLoads, capacity, rounds); err != nil {
+			return err
 		}
-		recordTrials(s, trials)
 		return w.recordDatabase(ctx, s)
+	})
+	if err != nil || s.Quick {
+		return err
+	}
+	return withSale(ctx, s, installReleaseWithKey, stripeElement, func(w *sale) error {
+		return w.runLoads(ctx, s, "peak", releasedPrefix, peakLoads, capacity, rounds)
 	})
 }
 
-// searchCapacity finds the highest rate that the server sustains. It doubles the rate until the server falls behind,
-// and then bisects until the two bounds differ by at most an eighth.
-func searchCapacity(sustains func(rate float64) (bool, error)) (float64, error) {
-	var low, high float64
-	for rate := 200.0; high == 0 || high-low > low/8; {
-		if rate < 10 {
-			return 0, fmt.Errorf("the machine does not sustain %.0f orders a second", high)
+// measureAlipay finds the capacity of a flash sale with QR codes, and runs it once below and at that rate. A higher
+// rate would overload the simulator, which signs every response.
+func measureAlipay(ctx context.Context, s *suite.Suite) error {
+	return withSale(ctx, s, installCurrent, alipayCode, func(w *sale) (err error) {
+		capacity := s.Capacity
+		if capacity == 0 {
+			stripe, _ := s.Result.Figure("capacity", figureCapacity, columnGuard)
+			if capacity, err = w.findCapacity(ctx, s, stripe.Value/nearStep); err != nil {
+				return err
+			}
 		}
-		ok, err := sustains(rate)
-		if err != nil {
-			return 0, err
-		}
-		if ok {
-			low = rate
-		} else {
-			high = rate
-		}
-		if rate = (low + high) / 2; high == 0 {
-			rate = 2 * low
+		s.Figure("alipay", figureCapacity, capacity, "orders/s", "")
+		return w.runLoads(ctx, s, "alipay", "", peakLoads[:2], capacity, 1)
+	})
+}
+
+// nameLoad returns the column of a load's figures.
+func nameLoad(percent float64) string { return fmt.Sprintf("%g %%", percent) }
+
+// scaleRounds returns n, or fewer in a shortened run.
+func scaleRounds(s *suite.Suite, n int) int { return min(n, max(1, int(float64(n)*s.Scale))) }
+
+// runLoads runs rounds of the loads, and records a column for each. A column's name starts with prefix.
+func (w *sale) runLoads(
+	ctx context.Context, s *suite.Suite, experiment, prefix string, loads []saleLoad, capacity float64, rounds int,
+) error {
+	trials := make([][]*trial, len(loads))
+	for round := range rounds {
+		for i, l := range loads {
+			t, err := w.runTrial(ctx, s, capacity*l.percent/100, l.seconds, round)
+			if err != nil {
+				return err
+			}
+			trials[i] = append(trials[i], t)
 		}
 	}
-	return low, nil
+	recordTrials(s, experiment, prefix, trials)
+	return nil
 }
 
 // isSustained reports whether the server kept up with the trial's rate: at least 99 % of the buyers were served, and
@@ -88,6 +105,10 @@ func (w *sale) runTrial(ctx context.Context, s *suite.Suite, rate, seconds float
 	warmUp, window := 3*time.Second, s.Seconds(seconds) // the slowest buyer pays after 2.5 seconds
 	if s.Quick {
 		warmUp = 0
+	}
+	walBefore, err := queryNumber(ctx, w.db, walPosition)
+	if err != nil {
+		return nil, err
 	}
 	t, start := newTrial(), time.Now()
 	buyers, buying := errgroup.WithContext(ctx)
@@ -111,6 +132,9 @@ func (w *sale) runTrial(ctx context.Context, s *suite.Suite, rate, seconds float
 		return nil, err
 	}
 	if err := t.drain(ctx); err != nil {
+		return nil, err
+	}
+	if t.wal, err = queryNumber(ctx, w.db, walPosition+" - $1", walBefore); err != nil {
 		return nil, err
 	}
 	s.Step("%.0f orders/s: %.0f charged/s (p50 %.0f ms), %.0f paid/s, %.0f confirmed/s, %.1f %% rejected, %.1f %% failed", rate,
@@ -137,11 +161,13 @@ func (t *trial) drain(ctx context.Context) error {
 func (t *trial) listFigures(atCapacity *trial) []report.Figure {
 	work := t.last.work.Since(t.first.work)
 	cores := func(used time.Duration) float64 { return used.Seconds() / t.last.at.Sub(t.first.at).Seconds() }
+	millisPerBuyer := func(used time.Duration) float64 { return 1e3 * cores(used) / max(1, t.perSecond(arrived)) }
 	return []report.Figure{
 		{Name: "buyers arriving", Value: t.perSecond(arrived), Unit: "/s"},
 		{Name: "successful charges", Value: t.perSecond(charged), Unit: "/s"},
 		{Name: "the same, against capacity", Value: t.perSecond(charged) / max(1, atCapacity.perSecond(charged)), Unit: "×"},
 		{Name: "orders paid", Value: t.perSecond(paid), Unit: "/s"},
+		{Name: "charges abandoned", Value: t.perSecond(leftCharge), Unit: "/s"},
 		{Name: "orders confirmed, against paid", Value: t.perSecond(confirmed) / max(1, t.perSecond(paid)), Unit: "×"},
 		{Name: "paid and unconfirmed, at the start", Value: t.first.counts[paid] - t.first.counts[confirmed], Unit: "orders"},
 		{Name: "paid and unconfirmed, at the end", Value: t.last.counts[paid] - t.last.counts[confirmed], Unit: "orders"},
@@ -157,11 +183,14 @@ func (t *trial) listFigures(atCapacity *trial) []report.Figure {
 		{Name: "cores used by PostgreSQL", Value: cores(work.Database)},
 		{Name: "cores used by the server", Value: cores(work.Server)},
 		{Name: "cores used by buyers, provider and shop", Value: cores(work.Own)},
+		{Name: figureDatabaseTime, Value: millisPerBuyer(work.Database), Unit: "ms"},
+		{Name: figureServerTime, Value: millisPerBuyer(work.Server), Unit: "ms"},
+		{Name: figureWAL, Value: float64(t.wal) / 1e3 / float64(t.counts[arrived].Load()), Unit: "kB"},
 	}
 }
 
 // recordTrials records each figure's median and range over the rounds. trials is indexed by load, then by round.
-func recordTrials(s *suite.Suite, trials [][]*trial) {
+func recordTrials(s *suite.Suite, experiment, prefix string, trials [][]*trial) {
 	for i, rounds := range trials {
 		var figures []report.Figure
 		values := map[string][]float64{}
@@ -173,24 +202,21 @@ func recordTrials(s *suite.Suite, trials [][]*trial) {
 		}
 		for _, f := range figures {
 			all := values[f.Name]
-			f.Experiment, f.Column, f.Note = "peak", fmt.Sprintf("%g %%", peakLoads[i].percent), "median and range of the rounds"
+			f.Experiment, f.Column = experiment, prefix+nameLoad(peakLoads[i].percent)
+			f.Note = "median and range of the rounds"
 			f.Value, f.Interval = report.Median(all), []float64{slices.Min(all), slices.Max(all)}
 			s.Record(f)
 		}
 	}
 }
 
-// recordDatabase records which SQL functions took the most time, and the share of abandoned charges that are still
-// open.
+// recordDatabase records which SQL functions took the most time.
 func (w *sale) recordDatabase(ctx context.Context, s *suite.Suite) error {
 	return w.db.With(ctx, func(conn *pgx.Conn) error {
-		rows, _ := conn.Query(ctx, `(SELECT 'SQL time in ' || coalesce(substring(query FROM '(?:payments|guard)\.\w+'), 'other statements'),
+		rows, _ := conn.Query(ctx, `SELECT 'SQL time in ' || coalesce(substring(query FROM '(?:payments|guard)\.\w+'), 'other statements'),
         100 * sum(total_exec_time) / sum(sum(total_exec_time)) OVER (), sum(calls) || ' calls; includes lock waits'
    FROM pg_stat_statements JOIN pg_database AS d ON d.oid = dbid
-  WHERE d.datname = current_database() AND userid <> current_user::regrole GROUP BY 1 ORDER BY 2 DESC LIMIT 6)
-UNION ALL
-SELECT 'abandoned charges still open', coalesce(100 * avg((status = 'pending')::int), 0), 'of ' || count(*) || ', at the end of the run'
-  FROM payments.charges WHERE status <> 'succeeded'`)
+  WHERE d.datname = current_database() AND userid <> current_user::regrole GROUP BY 1 ORDER BY 2 DESC LIMIT 6`)
 		f := report.Figure{Experiment: "peak", Unit: "%"}
 		if _, err := pgx.ForEachRow(rows, []any{&f.Name, &f.Value, &f.Note}, func() error { s.Record(f); return nil }); err != nil {
 			return fmt.Errorf("read the statement statistics: %w", err)

@@ -5,16 +5,18 @@ import (
 	"strings"
 )
 
-var readmeFiles = []string{"README.md", "README.zh-CN.md"}
+// passages maps each page that has a generated passage to the name in the passage's opening comment. The passage's
+// template has the page's path as its name.
+var passages = map[string]string{"README.md": "latency", "README.zh-CN.md": "latency", "docs/operations.md": "sizing"}
 
 // FormatProcessor shortens a processor's model name, as in "Intel Xeon, 2.00GHz".
 func (page) FormatProcessor(model string) string {
 	return strings.NewReplacer("(R)", "", "(TM)", "", " Processor", "", " CPU", "", " @", ",").Replace(model)
 }
 
-// quoteInReadme replaces a README's passage about added time with the one from readme.md.tmpl.
-func (p page) quoteInReadme(file, text string) (string, error) {
-	const start, end = "<!-- bench: latency -->", "<!-- /bench -->"
+// fillPassage replaces a page's generated passage.
+func (p page) fillPassage(file, text string) (string, error) {
+	start, end := "<!-- bench: "+passages[file]+" -->", "<!-- /bench -->"
 	before, rest, _ := strings.Cut(text, start)
 	_, after, found := strings.Cut(rest, end)
 	if !found {

@@ -20,7 +20,7 @@ const (
 func newRender() *cobra.Command {
 	return &cobra.Command{
 		Use:   "render",
-		Short: "Write " + documentFile + ", " + detailsFile + " and the READMEs' figures from the stored run",
+		Short: "Write " + documentFile + ", " + detailsFile + " and other pages' figures from the stored run",
 		Args:  cobra.NoArgs,
 		RunE:  func(*cobra.Command, []string) error { return render() },
 	}
@@ -63,13 +63,13 @@ func render() error {
 	return nil
 }
 
-// renderFiles returns the content of each generated page, by path. It reads the READMEs' other text from root.
+// renderFiles returns the content of each generated page, by path. It reads the text around passages from root.
 func renderFiles(result *report.Result, root fs.FS) (map[string]string, error) {
 	p, files := page{Result: result}, map[string]string{}
-	for _, path := range readmeFiles {
+	for path := range passages {
 		text, err := fs.ReadFile(root, path)
 		if err == nil {
-			files[path], err = p.quoteInReadme(path, string(text))
+			files[path], err = p.fillPassage(path, string(text))
 		}
 		if err != nil {
 			return nil, fmt.Errorf("render %s: %w", path, err)

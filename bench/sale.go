@@ -3,14 +3,17 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/suite"
@@ -24,9 +27,13 @@ const (
 	webhookSecret   = "whsec_YmVuY2htYXJrLWJlbmNobWFyay1iZW5jaG1hcmstMDA=" //nolint:gosec // of the simulated shop
 )
 
+// newProviderKeys generates the simulator's RSA keys once, because that takes seconds.
+var newProviderKeys = sync.OnceValues(pspsim.NewKeys)
+
 // sale is a flash sale: a real payonce serve process, with a simulated provider and a simulated shop.
 type sale struct {
 	*installation
+	checkout
 	api      *harness
 	provider *pspsim.Simulator
 	// awaited maps each expected merchant webhook to a function, which is called when that webhook arrives.
@@ -41,43 +48,78 @@ type webhook struct {
 	OrderID string `json:"order_id"`
 }
 
-// withSale starts a sale and runs the given function. It then checks that the provider's payments match the orders and
-// the stock.
-func withSale(ctx context.Context, s *suite.Suite, do func(*sale) error) error {
-	current, err := installCurrent(ctx, s, "bench_peak")
+// installer creates a database for one version of payonce.
+type installer func(ctx context.Context, s *suite.Suite, database string) (*installation, error)
+
+// installReleaseWithKey is the installer of comparedRelease.
+func installReleaseWithKey(ctx context.Context, s *suite.Suite, database string) (*installation, error) {
+	release, err := installRelease(ctx, s.Postgres, database)
+	if err != nil {
+		return nil, err
+	}
+	return release, storeAPIKey(ctx, release.db)
+}
+
+// withSale starts a sale in a new database, warms it up and runs the given function. It then checks that the provider's
+// payments match the orders and the stock. Sales must not overlap: each leaves abandoned charges to close.
+func withSale(ctx context.Context, s *suite.Suite, install installer, c checkout, do func(*sale) error) (err error) {
+	// Collect garbage less often. The simulator keeps every payment in memory, and scanning that heap would take CPU
+	// time from the server.
+	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	const database = "bench_sale"
+	defer func() { // Otherwise autovacuum would work on it during the next measurement.
+		err = errors.Join(err, s.Postgres.Find("postgres").Exec(ctx, "DROP DATABASE IF EXISTS "+database+" (FORCE)"))
+	}()
+	seller, err := install(ctx, s, database)
 	if err != nil {
 		return err
 	}
-	defer current.stop()
-	if err := current.db.Exec(ctx, "INSERT INTO payments.inventory (sku, on_hand, updated_at) VALUES ('hot', $1, now())", initialStock); err != nil {
-		return err
-	}
-	keys, err := pspsim.NewKeys()
-	if err != nil {
+	defer seller.stop()
+	keys, err := newProviderKeys()
+	if err := errors.Join(err, addStock(ctx, seller.db)); err != nil {
 		return err
 	}
 	address, err := freeport.Address(ctx)
 	if err != nil {
 		return err
 	}
-	w := &sale{installation: current, provider: pspsim.New(pspsim.Options{Keys: keys, NotifyURL: "http://" + address, Buyer: pspsim.BuyerDriven})}
+	w := &sale{installation: seller, checkout: c}
+	w.provider = pspsim.New(pspsim.Options{Keys: keys, NotifyURL: "http://" + address, Buyer: pspsim.BuyerDriven})
 	defer w.provider.Close()
 	routes := http.NewServeMux()
-	routes.Handle("/stripe/", delayProvider(w.provider.Handler()))
+	routes.Handle("/"+c.providerName+"/", delayProvider(w.provider.Handler()))
 	routes.HandleFunc("/shop", w.serveShop)
 	backend, stopBackend, err := listen(ctx, routes)
 	if err != nil {
 		return err
 	}
 	defer stopBackend()
-	environment := append(configureStripe(keys, backend), "PAYONCE_OUTBOX_URL=http://"+backend+"/shop", "PAYONCE_OUTBOX_SECRET="+webhookSecret)
-	if w.api, err = current.start(ctx, address, environment, "serve"); err != nil {
+	environment := append(configureProvider(keys, c.providerName, backend),
+		"PAYONCE_OUTBOX_URL=http://"+backend+"/shop", "PAYONCE_OUTBOX_SECRET="+webhookSecret)
+	if w.api, err = seller.start(ctx, address, environment, "serve"); err != nil {
+		return err
+	}
+	if err := w.warmUp(ctx); err != nil {
 		return err
 	}
 	if err := do(w); err != nil {
 		return err
 	}
 	return w.verify(ctx)
+}
+
+// warmUp serves some paying buyers, so that the server has opened its connections and PostgreSQL has cached its plans.
+func (w *sale) warmUp(ctx context.Context) error {
+	t := newTrial()
+	var buyers errgroup.Group
+	for range 80 {
+		buyers.Go(func() error { return w.buy(ctx, t, buyer{}, time.Now()) })
+		time.Sleep(10 * time.Millisecond)
+	}
+	if err := buyers.Wait(); err != nil {
+		return err
+	}
+	return t.drain(ctx)
 }
 
 // delayProvider makes each call take 200 ms, and one in twenty up to 2 seconds.
@@ -135,13 +177,14 @@ func (w *sale) verify(ctx context.Context) error {
 type event int
 
 const (
-	arrived   event = iota
-	charged         // the charge was created, so the buyer can pay
-	rejected        // 503
-	failed          // another 5xx, or no response in time
-	paid            // the buyer paid at the provider
-	confirmed       // the shop got the confirmation webhook
-	leftOrder       // the buyer abandoned the order before charging it
+	arrived    event = iota
+	charged          // the charge was created, so the buyer can pay
+	rejected         // 503
+	failed           // another 5xx, or no response in time
+	paid             // the buyer paid at the provider
+	confirmed        // the shop got the confirmation webhook
+	leftOrder        // the buyer abandoned the order before charging it
+	leftCharge       // the buyer abandoned the order after charging it
 	closedOrder
 	eventKinds
 )
@@ -153,6 +196,8 @@ type trial struct {
 	// first and last are taken at the start and at the end of the measured window, which follows a warm-up.
 	first, last snapshot
 	memory      int
+	// wal is the number of bytes that all of the trial's buyers caused.
+	wal int64
 }
 
 type snapshot struct {

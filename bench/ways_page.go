@@ -33,9 +33,9 @@ func (p page) Count(experiment, name string) string {
 	return "many"
 }
 
-// Instructions formats the number of CPU instructions that PostgreSQL ran for a workload, rounded to thousands.
-func (p page) Instructions(w workload, column string) string {
-	if f, ok := p.Figure("instructions", w.Name, column); ok {
+// Instructions formats a number of CPU instructions that PostgreSQL ran, rounded to thousands.
+func (p page) Instructions(experiment, name, column string) string {
+	if f, ok := p.Figure(experiment, name, column); ok {
 		return groupDigits(math.Round(f.Value/1000) * 1000)
 	}
 	return notMeasured

@@ -20,7 +20,7 @@ compile_java() {
 }
 
 case $app in
-fastapi_sync | fastapi_async)
+fastapi_sync | fastapi_async | fastapi_sync_plain | fastapi_async_plain)
     # The long keep-alive timeout keeps connections open while the other apps are measured.
     print_python_command -m uvicorn --log-level warning --timeout-keep-alive 600 "$app:app"
     ;;

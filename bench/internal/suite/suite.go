@@ -24,7 +24,7 @@ type Suite struct {
 	Quick bool
 	// MostKeys is the size of the table in the fulltable experiment.
 	MostKeys int64
-	// Capacity is the number of orders per second that the peak experiment treats as full load. If it is zero, the
+	// Capacity is the number of orders per second that a flash sale treats as full load. If it is zero, the
 	// experiment searches for that rate.
 	Capacity float64
 	// Apps names the apps that the experiments "frameworks" and "distant" measure. Empty means all.
@@ -133,9 +133,13 @@ func (s *Suite) ShowLast(n int) error {
 	table := tabwriter.NewWriter(s.Out, 0, 0, 2, ' ', tabwriter.AlignRight)
 	for i := range series {
 		one := &series[i]
-		_, _ = fmt.Fprintf(table, "\t%s\t%d calls\t%.0f/s\tp50 %.0f\tp99 %.0f\tCPU: PostgreSQL %.0f\tserver %.0f\tgenerator %.0f µs\t\n",
-			one.Operation, one.Count(), one.PerSecond(), one.Quantile(50), one.Quantile(99),
-			one.Median(report.Database), one.Median(report.Server), one.Median(report.Own))
+		cpu := ""
+		if one.Median(report.Own) > 0 { // Short turns do not measure CPU time, and neither do systems without /proc.
+			cpu = fmt.Sprintf("CPU: PostgreSQL %.0f\tserver %.0f\tgenerator %.0f µs\t",
+				one.Median(report.Database), one.Median(report.Server), one.Median(report.Own))
+		}
+		_, _ = fmt.Fprintf(table, "\t%s\t%d calls\t%.0f/s\tp50 %.0f µs\tp99 %.0f µs\t%s\n",
+			one.Operation, one.Count(), one.PerSecond(), one.Quantile(50), one.Quantile(99), cpu)
 	}
 	return table.Flush()
 }
