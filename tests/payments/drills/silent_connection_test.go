@@ -54,10 +54,46 @@ func TestSilentConnectionsAreReplaced(t *testing.T) {
 		in.awaitConfirmation("cut-" + provider)
 		in.awaitConfirmation("next-" + provider)
 	}
-	await(t, "the shop's responses", func() bool {
+	in.awaitDeliveries()
+	in.requireLedger(2, 0)
+}
+
+// HTTP/1.1 has no pings. A silent connection must leave the pool by itself, without costing a request.
+func TestSilentHTTP1ConnectionsLeaveThePool(t *testing.T) {
+	t.Parallel()
+	in := install(t)
+	in.simulate(pspsim.Options{Keys: psptest.Keys(t), Quiet: true})
+	var hops []*relay.Relay
+	reach := func(server *httptest.Server) string {
+		hop, err := relay.Start(t.Context(), server.Listener.Addr().String())
+		require.NoError(t, err)
+		t.Cleanup(hop.Close)
+		hops = append(hops, hop)
+		return "http://" + hop.Address()
+	}
+	in.set("PAYONCE_OUTBOX_URL", reach(in.shop))
+	for _, provider := range providers.Names() {
+		in.route(provider, reach(in.providers))
+	}
+	in.restart()
+	in.sellAtEach("before")
+	in.awaitDeliveries()
+	for _, hop := range hops {
+		hop.Silence()
+	}
+
+	time.Sleep(40 * time.Second)
+	in.sellAtEach("after")
+	in.awaitDeliveries()
+	require.NotContains(t, in.server.ReadLog(), "delivery failed")
+	in.requireLedger(2, 0)
+}
+
+func (in *installation) awaitDeliveries() {
+	in.t.Helper()
+	await(in.t, "the shop's responses", func() bool {
 		return in.db.query("SELECT undelivered FROM payments.backlog()") == "0"
 	})
-	in.requireLedger(2, 0)
 }
 
 // serveHTTP2 returns the URL of an HTTP/2 server. When isDue is first true after a request, its open connections drop
