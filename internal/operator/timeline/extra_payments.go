@@ -1,6 +1,9 @@
 package timeline
 
-import "github.com/payonce/payonce/internal/i18n"
+import (
+	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/operator"
+)
 
 // These texts are about extra payments: those that their order could not take, because it was paid, closed or refused.
 var (
@@ -11,6 +14,14 @@ var (
 	paidInVain = i18n.Text{
 		"The buyer paid {amount} with {provider}, but the order could not take that payment.",
 		"买家已通过{provider}支付{amount}，但订单无法接受该笔付款。",
+	}
+	paidLateAndRefunded = i18n.Text{
+		" A payment of {amount} with {provider} came too late, and was refunded.",
+		"买家通过{provider}支付的{amount}到账过晚，已退回。",
+	}
+	paidLateAndRefunding = i18n.Text{
+		" A payment of {amount} with {provider} came too late, and is being refunded.",
+		"买家通过{provider}支付的{amount}到账过晚，正在退回。",
 	}
 	isOwed = i18n.Text{" The buyer is owed {amount}.", "应退给买家{amount}。"}
 
@@ -25,14 +36,19 @@ var (
 	doReturnExtra = i18n.Text{"The buyer is owed {amount} of an extra payment.", "多付的款项中有{amount}应退给买家。"}
 )
 
-// addExtraPayments adds to a summary the extra payments that have not gone back, and what is owed of them.
+// addExtraPayments adds to a summary the extra payments that have not gone back, and what is owed of them. An
+// unpaid order's summary also has those that have gone back.
 func (t describer) addExtraPayments(summary Line) Line {
 	owed := t.order.SumAwaitedRefunds() + t.order.SumOwedByCases()
 	// "Not paid" would hide that the buyer's money is here.
 	replaces := owed > 0 && t.order.PaidChargeID == nil
+	var returned string
 	for _, charge := range t.order.Charges {
-		if charge.Status != "succeeded" || charge.ChargeID == orEmpty(t.order.PaidChargeID) ||
-			t.sumAccepted(charge.ChargeID) >= charge.Amount {
+		if charge.Status != "succeeded" || charge.ChargeID == orEmpty(t.order.PaidChargeID) {
+			continue
+		}
+		if t.sumAccepted(charge.ChargeID) >= charge.Amount {
+			returned += t.describeReturned(charge)
 			continue
 		}
 		if replaces {
@@ -42,10 +58,20 @@ func (t describer) addExtraPayments(summary Line) Line {
 		}
 		summary.Mood = Bad
 	}
+	if t.order.PaidChargeID == nil {
+		summary.Text += returned
+	}
 	if owed > 0 {
 		summary.Text += t.formatAmount(isOwed, owed)
 	}
 	return summary
+}
+
+func (t describer) describeReturned(charge operator.Movement) string {
+	if back, _ := t.refunded(charge.ChargeID); back < charge.Amount {
+		return t.Format(paidLateAndRefunding, t.facts(charge))
+	}
+	return t.Format(paidLateAndRefunded, t.facts(charge))
 }
 
 // sumAccepted adds up a charge's refunds that have not failed, except for one that awaits its provider's acceptance.

@@ -47,6 +47,10 @@ func TestSummarize(t *testing.T) {
 		"Paid ¥12.34 with Alipay on 20 December. The buyer also paid ¥12.34 with WeChat Pay, which this order did not need.": strings.Replace(paid,
 			`[`, `[{"charge_id":"c2","provider":"wechat","status":"succeeded","amount":1234},`, 1) + `}`,
 		"Not paid. The order closed on 19 December.": `{"status":"closed","amount":1234}`,
+		"Not paid. The order closed on 19 December. A payment of ¥12.34 with Alipay came too late, and was refunded.": `{
+			"status":"closed","amount":1234,
+			"charges":[{"charge_id":"c1","provider":"alipay","status":"succeeded","amount":1234}],
+			"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":1234}]}`,
 		"Not paid yet: the buyer still has to pay ¥12.34 with WeChat Pay.": `{"status":"processing","amount":1234,"charges":[
 			{"charge_id":"c1","provider":"wechat","status":"pending","amount":1234},{"charge_id":"c2","provider":"alipay","status":"failed","amount":1234}]}`,
 		"Not known yet: the payment of ¥12.34 with Stripe is under way.": `{"status":"processing","amount":1234,"charges":[
