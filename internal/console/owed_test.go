@@ -41,7 +41,8 @@ func TestFormsWarnWhileAnExtraPaymentAwaitsItsRefund(t *testing.T) {
 	confirmation := ann.submit(order, "/console/repayment", repayment)
 	require.Equal(t, "Record a repayment of ¥10.50?", confirmation.title())
 	require.Contains(t, confirmation.text(), warning)
-	require.Contains(t, ann.get("/console/orders?state=owed").text(), "order-1")
+	require.Regexp(t, `(?s)the order's own amount and provider.*order-1`, ann.get("/console/orders?state=owed").text())
+	require.NotContains(t, ann.get("/console/orders").text(), "own amount")
 	require.Contains(t, ann.get("/console/order?id=order-1&lang=zh").text(), "请勿用此表单处理多付的 ¥10.50")
 }
 
