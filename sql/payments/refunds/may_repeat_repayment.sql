@@ -7,6 +7,8 @@
 --   - Any repayment recorded after p_refund was first requested, whatever its amount. This rule skips a repayment that
 --     the operator recorded as the replacement of a failed or queued refund (retry_of is set), because it is known
 --     which refund that money was for.
+-- If it is the automatic refund of an extra payment, only the second rule applies. A repayment is always recorded
+-- against the order's own payment, even if the operator meant to return the extra one.
 --
 -- If p_refund is a repayment, refunds of the same amount count as possible duplicates:
 --   - Normally their age does not matter. An operator may send a transfer on Monday and record it on Wednesday, so a
@@ -39,8 +41,10 @@ BEGIN
       FROM payments.movements AS m
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND (m.origin = 'manual' AND m.retry_of IS NULL) IS TRUE;
     PERFORM 1 FROM payments.movements AS m
-      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.of_id = p_refund.of_id
+      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id
         AND (m.kind = 'refund' AND m.status = 'succeeded' AND CASE
+                 WHEN m.of_id IS DISTINCT FROM p_refund.of_id THEN p_refund.origin = 'automatic'
+                     AND m.origin = 'manual' AND m.retry_of IS NULL AND m.created_at >= v_requested_at
                  WHEN p_refund.origin = 'manual' THEN m.origin <> 'manual' AND m.amount = p_refund.amount
                      AND (p_refund.retry_of IS NULL OR m.created_at >= v_requested_at)
                  -- This branch covers the following sequence:

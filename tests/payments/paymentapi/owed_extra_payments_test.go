@@ -115,7 +115,8 @@ func TestLatePaymentIsOwedUntilItsRefundIsAccepted(t *testing.T) {
 		p.simulator.Disarm()
 		p.advance(time.Hour)
 		p.expectLedger("charge 1000", "refund 1000")
-		p.expectOwedExtra("")
+		summary, _ = p.expectOwedExtra("")
+		require.Regexp(t, `A payment of ¥10\.00 with .* came too late, and (was|is being) refunded\.$`, summary)
 		require.Zero(t, p.countLateExtraPayments())
 	})
 }
@@ -141,7 +142,8 @@ func TestAcceptedRefundOfALatePaymentIsNotOwed(t *testing.T) {
 		p.fail("refund", "pending", 1)
 		p.payAfterRefusal()
 		p.advance(time.Second)
-		p.expectOwedExtra("")
+		summary, _ := p.expectOwedExtra("")
+		require.Contains(p.t, summary, "came too late, and is being refunded.")
 		p.failHangingRefund()
 		p.expectOwedExtra("¥10.00")
 	})
@@ -170,10 +172,29 @@ func TestSecondPaymentIsOwedWhileItsAutomaticRefundIsRejected(t *testing.T) {
 
 		p.simulator.Disarm()
 		p.advance(time.Hour)
+		p.deliver(p.takeWebhooks())
+		p.advance(2 * time.Minute) // WeChat Pay reports the success later.
 		p.expectLedger("charge 1000", "charge 1000", "refund 1000")
-		p.expectOwedExtra("")
+		_, next = p.expectOwedExtra("")
+		require.NotContains(t, next, "Nothing has to be done")
+		require.Contains(t, p.expectActions("refunded_twice investigate"), "outside")
 		require.Zero(t, p.countLateExtraPayments())
 	}, withAutoRefund)
+}
+
+func TestOtherRepaymentsDoNotRepeatTheRefundOfASecondPayment(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR, withAutoRefund)
+	p.lackBalance()
+	p.payElsewhereAndAgain()
+	require.Equal(t, "recorded", p.recordRepayment("earlier", 100).Outcome)
+	p.deliver(p.takeWebhooks())
+	p.advance(time.Minute)
+	p.expect(p.refund("k1", "r1"), http.StatusCreated)
+	p.simulator.Disarm()
+	p.advance(time.Hour)
+	p.expectLedger("charge 1000", "charge 1000", "refund 300", "refund 1000")
+	p.expectCases()
 }
 
 func TestSecondPaymentStaysOwedWhenItsRefundGoesToACase(t *testing.T) {

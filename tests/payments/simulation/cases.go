@@ -99,6 +99,9 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.mayRepeatTransfer(c.Detail.Amount) }) ||
+			// A transfer may have been meant for an extra payment, which has then been refunded too.
+			c.Detail.Amount == price && some(func(t *trade) bool { return t.transferred > 0 || t.repaidEarly }) &&
+				some(func(t *trade) bool { return t != o.view.payment && (t.Refunded == price || t.Bounced) }) ||
 			some(func(t *trade) bool { return t.transferred > 0 && t.staffRefunded && t.Bounced })
 	case "order_held": // Without a full refund, WeChat Pay's report of a refund or a lost dispute, nothing is held.
 		return some(func(t *trade) bool {
