@@ -34,7 +34,8 @@ func (g *Guard) prepareForFailover(config *pgxpool.Config) *pgxpool.Config {
 	return config
 }
 
-// passOverSilentHosts returns a copy of config whose connections try the next address after a silence of firstWait.
+// passOverSilentHosts returns a copy of config whose connections try the next address after a silence of firstWait,
+// and leave their pool soon after their host has fallen silent.
 func (g *Guard) passOverSilentHosts(config *pgxpool.Config, firstWait time.Duration) *pgxpool.Config {
 	changed := config.Copy()
 	changed.BeforeConnect = func(ctx context.Context, settings *pgx.ConnConfig) error {
@@ -44,6 +45,7 @@ func (g *Guard) passOverSilentHosts(config *pgxpool.Config, firstWait time.Durat
 			}
 		}
 		g.hosts.Prepare(ctx, &settings.Config, firstWait)
+		connect.LimitCleanup(&settings.Config)
 		return nil
 	}
 	return changed
