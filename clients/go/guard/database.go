@@ -96,22 +96,25 @@ func mayPrepare(ctx context.Context, conn *pgx.Conn) bool {
 }
 
 // call runs and commits one statement on the guard's own pool, and retries after transient errors. It returns how many
-// times the statement was sent.
+// times the statement was sent, without the tries that a read-only host refused.
 func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement) (sent int, err error) {
 	if g.unusable != nil {
 		return 0, g.unusable
 	}
+	var wasTried bool
 	err = retry(ctx, timeout, func(ctx context.Context) error {
 		conn, err := acquire(ctx, g.claims)
-		if sent > 0 && errors.Is(err, errPoolFull) {
+		if wasTried && errors.Is(err, errPoolFull) {
 			return ctx.Err() // An earlier try used up the time, so report a timeout and not a full pool.
 		}
 		if err != nil {
 			return err
 		}
 		defer conn.Release()
-		sent++
-		err = sendPipeline(ctx, conn.Conn(), []statement{query})
+		wasTried = true
+		if err = sendPipeline(ctx, conn.Conn(), []statement{query}); !hasState(err, readOnly) {
+			sent++
+		}
 		if conn.Conn().IsClosed() && ctx.Err() == nil {
 			g.resetPool()
 		}

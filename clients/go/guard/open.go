@@ -142,8 +142,9 @@ func (a *attempt) openInPool(ctx context.Context, query statement, got *outcome)
 		if beginsNow {
 			batch = append(batch, tx.listBegin(a.tenant)...)
 		}
-		sent++
-		err = tx.send(ctx, beginsNow, batch...)
+		if err = tx.send(ctx, beginsNow, batch...); !hasState(err, readOnly) { // A refused claim needs no cancelling.
+			sent++
+		}
 		a.schema = schema
 		if hasState(err, insufficientPrivilege) && !s.inTest {
 			err = a.openForRole(ctx, tx, query, err)

@@ -15,7 +15,7 @@
  */
 /**
  * Runs a statement outside the handler's transaction. The timeout defaults to the claim timeout.
- * @typedef {{ call: (call: Step, timeout?: number, onSend?: () => void) => Promise<Row> }} Caller
+ * @typedef {{ call: (call: Step, timeout?: number, onSend?: import('./connection').OnSend) => Promise<Row> }} Caller
  */
 /**
  * How an attempt holds its key. The implementations are in claims/.

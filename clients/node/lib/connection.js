@@ -2,6 +2,7 @@
 // Wraps a pg connection borrowed from a pool, and adds deadlines, retries, prepared statements and standby confirmation.
 /** @import { Pool, PoolClient } from 'pg' */
 /** @import { Prepared, Step } from './batch' */
+/** @typedef {(reply: Promise<unknown>) => void} OnSend Called for each try of a statement. */
 /**
  * A pool of pg connections.
  * @typedef {object} Source
@@ -25,6 +26,7 @@ const TRANSIENT = new RegExp(contract.transient_sqlstates)
 const UNKNOWN_STATEMENT = '26000' // raised for a prepared statement after the application has run DISCARD ALL
 const ABORTED = '25P02'
 const DENIED = '42501'
+const READ_ONLY = '25006'
 const FIND_BACKEND = { name: '', text: 'SELECT pg_catalog.pg_backend_pid() AS pid', values: [] }
 // Detects an open transaction: now() equals statement_timestamp() only in the first command of a transaction.
 const FIND_TRANSACTION = 'SELECT pg_catalog.now() <> pg_catalog.statement_timestamp() AS found'
@@ -170,11 +172,12 @@ async function withConnection (source, timeout, use, patience = timeout, held = 
 
 /**
  * Runs and commits one statement.
- * @type {(source: Source, call: Step, timeout: number, onSend?: () => void) => Promise<any>}
+ * @type {(source: Source, call: Step, timeout: number, onSend?: OnSend) => Promise<any>}
  */
 const commitCall = (source, call, timeout, onSend) => withConnection(source, timeout, async (connection, deadline) => {
-  onSend?.()
-  const row = await connection.run([call], deadline)
+  const reply = connection.run([call], deadline)
+  onSend?.(reply)
+  const row = await reply
   connection.release()
   return row
 })
@@ -213,6 +216,6 @@ const describePool = (pool, acquire) => ({
 })
 
 module.exports = {
-  ABORTED, CLAIM_TIMEOUT, DENIED, FINISH_TIMEOUT, Connection, PoolFullError, commitCall, commitSlowCall, describePool,
-  hasIdleClient, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline
+  ABORTED, CLAIM_TIMEOUT, DENIED, FINISH_TIMEOUT, READ_ONLY, Connection, PoolFullError, commitCall, commitSlowCall,
+  describePool, hasIdleClient, isKeyLocked, isPoolFull, isTransient, withConnection, withDeadline
 }

@@ -1,7 +1,7 @@
 'use strict'
 // Holds the guard's SQL statements for one schema, and runs them on the guard's own pool.
 /** @import { Statement, Step } from './batch' */
-/** @import { Source } from './connection' */
+/** @import { OnSend, Source } from './connection' */
 /** @typedef {keyof typeof contract.statements} Name */
 /**
  * @typedef {{ outcome: string, status: number, headers: string, body: Buffer,
@@ -48,7 +48,7 @@ class Database {
 
   /**
    * Runs and commits one statement.
-   * @param {Step} call @param {() => void} [onSend]
+   * @param {Step} call @param {OnSend} [onSend]
    * @returns {Promise<Row>}
    */
   call (call, timeout = this.claimTimeout, onSend = undefined) {

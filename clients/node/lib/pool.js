@@ -6,7 +6,7 @@
 /** @typedef {Source & Partial<Pick<OwnPool, 'close' | 'resume'>>} GuardPool */
 
 const { Client, Pool } = require('pg')
-const { FINISH_TIMEOUT, commitCall, describePool, hasIdleClient, isPoolFull } = require('./connection')
+const { FINISH_TIMEOUT, READ_ONLY, commitCall, describePool, hasIdleClient, isPoolFull } = require('./connection')
 const { STAND_IN_HINT, refuse, testing } = require('./setup')
 const { outsideTransaction } = require('./transaction')
 
@@ -16,7 +16,6 @@ const DEFAULTS = { idleTimeoutMillis: 0, keepAlive: true, keepAliveInitialDelayM
 // A request that is still running after close() may open a new connection. Close that connection after one idle second, because a
 // test's DROP DATABASE waits only five seconds for other sessions.
 const AFTER_CLOSE = { idleTimeoutMillis: 1000, min: 0 }
-const READ_ONLY = '25006'
 const SHOW_READ_ONLY = { name: '', text: 'SHOW transaction_read_only', values: [] }
 const PROBE_PAUSE = 500 // milliseconds between two tries to reach a host that takes writes
 

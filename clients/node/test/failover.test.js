@@ -9,7 +9,8 @@ const { test } = require('node:test')
 const { inspect } = require('node:util')
 const { Worker } = require('node:worker_threads')
 const { Client, Pool } = require('pg')
-const { Guard, InProgressError } = require('..')
+const { Guard, InProgressError, UnavailableError } = require('..')
+const { OwnPool } = require('../lib/pool')
 const { startPasswordRelay } = require('./relay')
 const {
   admin, captureLog, connectionString, createGate, createKey, guard: writable, serve, waitUntil
@@ -47,6 +48,21 @@ for (const transaction of [false, true]) {
     state.options = ''
     assert.equal((await waiting).replayed, false)
     await waitUntil(async () => await countOld() === 0)
+  })
+}
+
+for (const transaction of [false, true]) {
+  // Each cancellation would be retried for a minute, and they would crowd out renewals and replays.
+  test(`with transaction ${transaction}, a claim that was refused as read-only is not cancelled`, async (t) => {
+    const [guard, state] = openReadOnly(t, 1)
+    const [timers, now, errors] = [t.mock.method(globalThis, 'setTimeout'), performance.now.bind(performance), []]
+    t.mock.method(OwnPool.prototype, 'noteError', (error) => {
+      if (errors.push(error.code) === 3) t.mock.method(performance, 'now', () => now() + 120000) // ends the tries
+    })
+    captureLog(t)
+    await assert.rejects(guard.run('jobs', state.name, null, assert.fail, { transaction }), UnavailableError)
+    assert.deepEqual(errors, ['25006', '25006', '25006'])
+    assert.deepEqual(timers.mock.calls.filter((call) => String(call.arguments[0]).includes('#cancel')), [])
   })
 }
 

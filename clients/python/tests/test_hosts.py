@@ -4,6 +4,7 @@ import asyncio
 import socket
 from collections.abc import Callable
 from contextlib import ExitStack
+from functools import partialmethod
 from typing import Any
 from unittest.mock import patch
 
@@ -145,8 +146,13 @@ class ReadOnlyTest(AppTest):
             await (fill_pool() if is_async else asyncio.to_thread(drive, fill_pool()))
             old = list_pids()
             admin.execute(f"ALTER ROLE {role} IN DATABASE {DATABASE} SET default_transaction_read_only = on")
-            with patch.object(self.guard._database, "claim_timeout", 1), self.assertRaises(payonce.UnavailableError):
+            with (
+                patch.object(Deadline, "repeat", partialmethod(Deadline.repeat, tries=3)),
+                patch("payonce._claims.claiming._cancellations") as cancellations,
+                self.assertRaises(payonce.UnavailableError),
+            ):
                 await run("refused")
+            cancellations.acquire.assert_not_called()  # their retries would crowd out renewals and replays
             self.assertTrue(await run("old"))
             admin.execute(f"ALTER ROLE {role} IN DATABASE {DATABASE} RESET ALL")
             self.assertEqual([await run("new"), await run("new")], [False, True])

@@ -175,6 +175,94 @@ func TestRenewalPassesOverASilentHost(t *testing.T) {
 	}
 }
 
+// mutedConn stands for a connection whose host may fall silent. It then drops whatever is sent.
+type mutedConn struct {
+	net.Conn
+	isSilent *atomic.Bool
+}
+
+func (c mutedConn) Write(data []byte) (int, error) {
+	if c.isSilent.Load() {
+		return len(data), nil
+	}
+	return c.Conn.Write(data)
+}
+
+// The pool's only connection dies under a running handler. Its place must be free before pgx gives up cancelling.
+func TestDeadConnectionLeavesThePool(t *testing.T) {
+	for _, kind := range []string{"drops packets", "accepts"} {
+		run(t, kind, func(f *fixture) {
+			f.t.Parallel()
+			var isSilent atomic.Bool
+			var opened atomic.Pointer[pgconn.PgConn]
+			cancels := make(chan context.Context, 100)
+			config := configureHosts([]string{"pool_max_conns", "1"}, reachServer)
+			config.AfterConnect = func(_ context.Context, conn *pgx.Conn) error {
+				opened.CompareAndSwap(nil, conn.PgConn())
+				return nil
+			}
+			config.ConnConfig.DialFunc = func(ctx context.Context, _, address string) (net.Conn, error) {
+				switch {
+				case !isSilent.Load():
+					conn, err := reachServer(ctx)
+					return mutedConn{conn, &isSilent}, err
+				case address == "127.0.0.1:1": // The name now leads to the new primary.
+					return reachServer(ctx)
+				}
+				if cancels <- ctx; kind == "accepts" {
+					conn, err := reachServer(context.WithoutCancel(ctx))
+					return mutedConn{conn, &isSilent}, err
+				}
+				return dropPackets(ctx)
+			}
+			other := f.serve(f.refuse, guard.JoinDB(f.db))
+			f.useConfig(config)
+			f.expect(f.serve(func(context.Context) error {
+				f.guard.SetClaimTimeout(time.Second)
+				isSilent.Store(true)
+				if deadline, _ := (<-cancels).Deadline(); time.Until(deadline) > time.Second {
+					f.t.Errorf("cancelling may block the pool for %v", time.Until(deadline))
+				}
+				f.guard.SetClaimTimeout(time.Minute)
+				<-opened.Load().CleanupDone()
+				f.awaitRenewals()
+				f.expect(other, 0, inProgress)
+				return nil
+			}, guard.Lease(shortLease)), 0, "201", "201 replay")
+		})
+	}
+}
+
+// Each cancellation would be retried for a minute, and they would crowd out renewals and replays.
+func TestRefusedClaimIsNotCancelled(t *testing.T) {
+	for name, options := range map[string][]guard.Option{"claims": nil, "transactions": {guard.Transaction()}} {
+		run(t, name, func(f *fixture) {
+			f.t.Parallel()
+			var cancellations atomic.Int32
+			config := configureHosts(nil, reachServer)
+			config.ConnConfig.RuntimeParams["default_transaction_read_only"] = "on"
+			config.ConnConfig.OnPgError = func(_ *pgconn.PgConn, err *pgconn.PgError) bool {
+				if strings.Contains(err.Where, "cancel_request") {
+					cancellations.Add(1)
+				}
+				return true
+			}
+			// On a busy machine, the deadline can interrupt a try, and that claim is rightly cancelled.
+			for range 5 {
+				f.useConfig(config)
+				f.guard.SetClaimTimeout(time.Second)
+				cancellations.Store(0)
+				f.expect(f.serve(f.refuse, options...), 0, "503 database_unavailable")
+				if time.Sleep(time.Second); cancellations.Load() == 0 {
+					return
+				}
+				f.guard.Close()
+			}
+			f.t.Error("every refused claim was cancelled")
+		})
+	}
+}
+
 // Sessions stand for hosts: those that are open before the switch become read-only, as on a demoted primary.
 func TestPoolsLeaveAReadOnlyHost(t *testing.T) {
 	for name, options := range map[string][]guard.Option{"claims": nil, "transactions": {guard.Transaction()}} {

@@ -5,7 +5,7 @@
 /** @import { Session } from '../transaction' */
 
 const { randomUUID } = require('node:crypto')
-const { DENIED, FINISH_TIMEOUT, commitSlowCall, isKeyLocked, isTransient } = require('../connection')
+const { DENIED, FINISH_TIMEOUT, READ_ONLY, commitSlowCall, isKeyLocked, isTransient } = require('../connection')
 const { logDoubt, readTrace } = require('../note')
 const { sendRenewal } = require('../renewal')
 const { testing } = require('../setup')
@@ -72,7 +72,10 @@ class RowClaim {
       const open = this.#schema === undefined
         ? database.bind('claim_here', [...values, note])
         : database.bind('claim', [...values, this.#schema, note])
-      const row = await caller.call(open, undefined, () => { unanswered++ })
+      const row = await caller.call(open, undefined, (reply) => {
+        unanswered++
+        reply.catch((error) => { if (error.code === READ_ONLY) unanswered-- }) // a refused claim needs no cancelling
+      })
       unanswered = row.outcome === 'conflict' ? unanswered - 1 : 0
       return row
     } catch (error) {

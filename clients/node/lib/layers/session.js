@@ -157,12 +157,16 @@ class PgSession {
     return this.isNested ? [call] : [BEGIN_CALL, call, COMMIT]
   }
 
-  /** @param {Step} call @param {number} [timeout] @param {() => void} [onSend] Passed only when the call is a claim. */
+  /**
+   * @param {Step} call @param {number} [timeout]
+   * @param {import('../connection').OnSend} [onSend] Passed only when the call is a claim.
+   */
   async call (call, timeout, onSend) {
     const left = this.#claimDeadline - performance.now()
     const row = await this.#use((connection, deadline) => {
-      onSend?.()
-      return connection.run([...this.#wrap(call), ...onSend && !this.#eager ? [this.#beginning] : []], deadline)
+      const reply = connection.run([...this.#wrap(call), ...onSend && !this.#eager ? [this.#beginning] : []], deadline)
+      onSend?.(reply)
+      return reply
     }, timeout ?? left, timeout ? this.#patience : left)
     if (onSend && !this.#eager) {
       this.#begun = this.#early = true

@@ -21,7 +21,7 @@ class Deadline:
         self.for_opening = for_opening
         """If this is longer than `seconds`, opening a connection may take that long, and does not count."""
         self.sent = 0
-        """Counts the tries that may have reached PostgreSQL."""
+        """Counts the tries that may have reached PostgreSQL, without those that it refused as read-only."""
 
     def get_remaining(self) -> float:
         return self._end - monotonic()

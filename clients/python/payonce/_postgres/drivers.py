@@ -137,7 +137,9 @@ class Link(ABC):
                 row = await self.limit(work, deadline)
         except BaseException as error:
             self.is_broken |= not get_sqlstate(error)
-            self.was_read_only |= get_sqlstate(error) == _READ_ONLY_TRANSACTION
+            if get_sqlstate(error) == _READ_ONLY_TRANSACTION:
+                self.was_read_only = True
+                deadline.sent -= 1  # a refused claim needs no cancelling
             raise
         if warnings:
             deadline.set_remaining(0)
