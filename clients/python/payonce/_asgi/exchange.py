@@ -274,7 +274,9 @@ class Exchange:
             raise
         finally:
             if not is_watched:
-                await self.give_up()
+                self._has_given_up = True
+                if self.attempt:
+                    await self.give_up()
         if self._answer:
             await self._send_answer(self._answer)
 

@@ -31,6 +31,7 @@ _NEEDS = {
     "rest framework": {"rest_framework.request:Request": "_request"},
     "ninja": {"ninja.operation:Operation": "view_func"},
 }
+_OWN_CALLERS = ("sqlalchemy.", "payonce.")
 
 
 @cache
@@ -139,11 +140,15 @@ def watch_driver_access(connection_class: Any, note: Callable[[Any, bool], None]
     get_plain = plain.fget
 
     def get(connection: Any) -> Any:
-        caller = sys._getframe().f_back  # None in the greenlet of AsyncConnection.get_raw_connection
-        if not (caller and caller.f_globals.get("__name__", "").startswith(("sqlalchemy.", "payonce."))):
+        try:
+            caller = sys._getframe(1)
+        except ValueError:  # the greenlet of AsyncConnection.get_raw_connection
             note(connection, False)
-        elif caller.f_code.co_name == "_commit_impl":
-            note(connection, True)
+        else:
+            if (name := caller.f_code.co_name) == "_commit_impl":
+                note(connection, True)
+            elif name != "_begin_impl" and not caller.f_globals.get("__name__", "").startswith(_OWN_CALLERS):
+                note(connection, False)
         return get_plain(connection)
 
     connection_class.connection = property(get, plain.fset, plain.fdel, plain.__doc__)

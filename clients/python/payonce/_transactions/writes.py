@@ -83,23 +83,24 @@ class Writes:
             if not self.has_committed and await transaction_ids.has_committed(engine, transaction_id):
                 self.has_committed = True
 
-    def note_write(self, connection: Any, is_own: bool) -> None:
+    def note_write(self, connection: Any, cursor: Any, is_own: bool) -> None:
         """Runs before a write is sent. One that is not the handler's own may still flush the handler's objects."""
         session = self._find_session(connection)
         if not is_own:
             mark = _get_mark(session) if session else None
-        elif not session or getattr(connection.connection.dbapi_connection, "autocommit", False) is True:
+        elif not session or _is_autocommit(connection, cursor):
             mark, self.has_committed = None, True
         else:
             mark = self._mark(session, needs_changes=bool(self._earlier) and is_flushing(session))
         if mark:
             mark.connections.setdefault(connection)
+            connection._payonce_session = ref(session)
             if _is_exposed(connection):
                 self.note_bypass(connection, is_commit=False)
 
     def note_bypass(self, connection: Any, is_commit: bool) -> None:
         """Runs before a commit on the connection, and when the application is able to commit on its driver."""
-        session = self._find_session(connection)
+        session = (weak := getattr(connection, "_payonce_session", None)) and weak()
         mark = _get_mark(session) if session and session.is_active else None  # it is inactive during its own commit
         if not (mark and mark.writes is self and connection in mark.connections) or mark.connections[connection]:
             return
@@ -141,7 +142,7 @@ class Writes:
             if needs_changes and not self._has_changes(session):
                 return None
             mark = transaction._payonce_mark = _Mark(self, session.get_nested_transaction(), {})
-            self.has_written = True
+            self.has_written = session._payonce_was_marked = True
         return mark
 
 
@@ -152,6 +153,11 @@ def _get_mark(session: Any) -> _Mark | None:
 def _clear_mark(session: Any) -> None:
     if transaction := session.get_transaction():
         transaction._payonce_mark = None
+
+
+def _is_autocommit(connection: Any, cursor: Any) -> bool:
+    driver = getattr(cursor, "connection", None) or connection.connection  # the cursor's is cheaper to get
+    return getattr(driver, "autocommit", False) is True
 
 
 def _is_exposed(connection: Any) -> bool:
@@ -195,13 +201,13 @@ def _note_statement(cursor: Any, statement: str, parameters: Any, context: Any) 
             if effect == "commit":
                 writes.note_bypass(context.root_connection, is_commit=True)
             else:
-                writes.note_write(context.root_connection, writes.is_watching and _current.get() is writes)
+                writes.note_write(context.root_connection, cursor, writes.is_watching and _current.get() is writes)
 
 
 def _note_access(connection: Any, is_commit: bool) -> None:
     if not is_commit:
         connection._payonce_is_exposed = True
-    if writes := _find_writes():
+    if hasattr(connection, "_payonce_session") and (writes := _find_writes()):
         writes.note_bypass(connection, is_commit)
 
 
@@ -210,7 +216,7 @@ def _note_plain_statement(cursor: Any, statement: str, context: Any) -> None:
 
 
 def _before_commit(session: Any) -> None:
-    mark = _get_mark(session)
+    mark = _get_mark(session) if hasattr(session, "_payonce_was_marked") else None  # the quicker test comes first
     # A task that the handler has started still has the handler's context. No response stands for its commit.
     if mark and _current.get() is not mark.writes and not session.in_nested_transaction():
         mark.writes.has_tried_commit = True
@@ -219,7 +225,7 @@ def _before_commit(session: Any) -> None:
 
 
 def _after_commit(session: Any) -> None:
-    if (mark := _get_mark(session)) and not session.in_nested_transaction():
+    if hasattr(session, "_payonce_was_marked") and (mark := _get_mark(session)) and not session.in_nested_transaction():
         mark.writes.has_committed = True
         mark.writes.on_commit()
 
