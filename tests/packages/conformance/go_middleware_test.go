@@ -4,7 +4,13 @@ package conformance_test
 
 import (
 	"context"
+	"crypto"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -19,6 +25,7 @@ import (
 const goPrintedTables = `
 CREATE TABLE orders (order_id text, paid_at timestamptz);
 CREATE TABLE credits (order_id text);
+CREATE TABLE alipay_key (modulus text);
 CREATE TABLE failures (order_id text);
 CREATE FUNCTION pause() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 	PERFORM pg_advisory_xact_lock(hashtext(TG_ARGV[0] || ' ' || NEW.order_id));
@@ -45,6 +52,8 @@ func main() {
 
 const goPgxImports = `"github.com/jackc/pgx/v5"; "github.com/jackc/pgx/v5/pgxpool"; `
 
+const goRSAImports = `"crypto"; "crypto/rsa"; "crypto/sha256"; "encoding/base64"; "math/big"`
+
 const goNetHTTPApp = `
 func caller(*http.Request) string { return "alice" }
 func createOrder(w http.ResponseWriter, r *http.Request) {
@@ -59,8 +68,17 @@ func build(g *guard.Guard, url string) http.Handler {
 	pool, _ := pgxpool.New(context.Background(), url)
 	addRoutes(mux, g, pool)
 	addCharges(mux, g, pool)
-	mux.HandleFunc("POST /webhooks/{id}", func(w http.ResponseWriter, r *http.Request) {
-		if err := creditPayment(r.Context(), g, "trade "+r.PathValue("id"), r.PathValue("id")); err != nil {
+	mux.HandleFunc("POST /webhooks/alipay", func(w http.ResponseWriter, r *http.Request) {
+		var modulus string
+		_ = pool.QueryRow(r.Context(), "TABLE alipay_key").Scan(&modulus)
+		n, _ := new(big.Int).SetString(modulus, 10)
+		signature, _ := base64.StdEncoding.DecodeString(r.PostFormValue("sign"))
+		r.PostForm.Del("sign")
+		r.PostForm.Del("sign_type")
+		digest := sha256.Sum256([]byte(r.PostForm.Encode())) // No value needs escaping.
+		if rsa.VerifyPKCS1v15(&rsa.PublicKey{N: n, E: 65537}, crypto.SHA256, digest[:], signature) != nil {
+			w.WriteHeader(400)
+		} else if err := creditPayment(r.Context(), g, r.FormValue("trade_no"), r.FormValue("out_trade_no")); err != nil {
 			panic(err)
 		}
 	})
@@ -130,7 +148,7 @@ func TestGoTransactionInMiddleware(t *testing.T) {
 		"Echo 4": echo,
 		"Echo 5": strings.NewReplacer("echo/v4", "echo/v5", "guardecho", "guardecho5", "echo.Context", "*echo.Context").
 			Replace(echo),
-		"net/http": fmt.Sprintf(goPrintedApp, goPgxImports+`"log"; "time"`, goNetHTTPApp,
+		"net/http": fmt.Sprintf(goPrintedApp, goPgxImports+`"log"; "time"; `+goRSAImports, goNetHTTPApp,
 			readGoBlock(t, "docs/nethttp.md", recipe)+readGoBlock(t, "docs/nethttp.md", "func inOwnTransaction")+
 				readGoBlock(t, "docs/jobs.md", "func creditPayment")),
 	} {
@@ -175,15 +193,28 @@ func checkGoCommit(t *testing.T, s *target, path, failed, retried string, orders
 
 // checkGoWebhook reports two payments again after 400 days. An earlier receiver stored one of them for only 30 days.
 func checkGoWebhook(t *testing.T, s *target) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	require.NoError(t, err)
+	s.exec(t, "INSERT INTO alipay_key VALUES ('"+key.N.String()+"')")
+	notify := func(status, order string) request {
+		form := "out_trade_no=" + order + "&trade_no=trade-" + order + "&trade_status=" + status
+		digest := sha256.Sum256([]byte(form))
+		signature, err := rsa.SignPKCS1v15(nil, key, crypto.SHA256, digest[:])
+		require.NoError(t, err)
+		return newRequest("/webhooks/alipay").with("Content-Type", "application/x-www-form-urlencoded").
+			withBody(form + "&sign_type=RSA2&sign=" + url.QueryEscape(base64.StdEncoding.EncodeToString(signature)))
+	}
 	s.exec(t, `INSERT INTO orders VALUES ('new', NULL), ('old', now()); INSERT INTO credits VALUES ('old');
-		SELECT guard.once('shop:webhook:alipay', 'trade old', '30 days')`)
-	s.expect(t, newRequest("/webhooks/new"), "200", "200")
+		SELECT guard.once('shop:webhook:alipay', 'trade-old', '30 days')`)
+	paid := notify("TRADE_SUCCESS", "new")
+	s.expect(t, paid.withBody(strings.ReplaceAll(paid.body, "=new", "=old")), "400")
+	s.expect(t, paid, "200", "200")
 	s.exec(t, "UPDATE guard.idempotency_keys SET "+
 		pgtest.Backdate("400 days", "locked_at", "lease_until", "created_at", "completed_at", "expires_at")+
-		" WHERE key LIKE 'trade %'")
-	require.Equal(t, 1, s.count(t, "guard.idempotency_keys WHERE key = 'trade new' AND expires_at > now()"))
+		" WHERE key LIKE 'trade-%'")
+	require.Equal(t, 1, s.count(t, "guard.idempotency_keys WHERE key = 'trade-new' AND expires_at > now()"))
 	for _, order := range []string{"new", "old"} {
-		s.expect(t, newRequest("/webhooks/"+order), "200")
+		s.expect(t, notify("TRADE_FINISHED", order), "200")
 		require.Equal(t, 1, s.count(t, "credits WHERE order_id = $1", order))
 	}
 }
