@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"os/signal"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -29,11 +30,24 @@ func Run() int {
 	if err := execute(ctx, checkBuiltInCommands(newRoot())); err != nil {
 		code, silent := exitCode(err)
 		if !silent {
-			fmt.Fprintln(os.Stderr, "payonce:", err)
+			fmt.Fprintln(os.Stderr, "payonce:", hidePasswords(err.Error(), os.Args[1:]))
 		}
 		return code
 	}
 	return 0
+}
+
+var hasPassword = regexp.MustCompile(`(?i)://[^/@:]*:.*@|\bpassword\s*=`)
+
+// hidePasswords removes each argument with a password from an error, which quotes a database URL that lacks its flag.
+func hidePasswords(message string, args []string) string {
+	for _, arg := range args {
+		if hasPassword.MatchString(arg) {
+			const hidden = "(an argument with a password)"
+			message = strings.NewReplacer(strconv.Quote(arg), hidden, arg, hidden).Replace(message)
+		}
+	}
+	return message
 }
 
 // execute runs the command line. With --help, cobra checks no arguments, so it would respond to a
