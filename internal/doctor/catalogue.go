@@ -206,7 +206,8 @@ var catalogue = map[Code]explanation{
 	PurgeJobInactive: {Warning, "pg_cron's job that deletes expired keys is switched off. `payonce serve` deletes them instead.",
 		"As the owner, switch it on with SELECT guard.schedule_purge(), or remove it with guard.unschedule_purge()."},
 	PurgeJobFailing: {Warning, "pg_cron could not delete expired keys the last time. `payonce serve` does it instead.",
-		"Read the message. The job runs as the owner of schema guard, who must be allowed to log in."},
+		"Read the message. The job runs as the owner of schema guard, who must be allowed to log in. " +
+			"If that takes a password, set cron.use_background_workers = on, or give PostgreSQL a .pgpass file."},
 	PurgeJobMissing: {Note, "pg_cron is here, but does not delete expired keys. `payonce serve` does it instead.",
 		"Nothing. If pg_cron is to do it: SELECT guard.schedule_purge() as the owner."},
 	PgCronAbsent: {Note, "`payonce serve` deletes expired keys by itself. If you use only the SQL functions, you have to schedule that.",

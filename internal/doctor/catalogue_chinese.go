@@ -189,7 +189,8 @@ var chinese = map[Code]Translation{
 	},
 	PurgeJobFailing: {
 		"pg_cron 的清理任务失败", "pg_cron 上次未能删除过期的幂等键，改由 `payonce serve` 删除。",
-		"请查看消息。该任务以 guard 模式所有者的身份运行，该角色必须可以登录。",
+		"请查看消息。该任务以 guard 模式所有者的身份运行，该角色必须可以登录。" +
+			"如果登录需要密码，请设置 cron.use_background_workers = on，或为 PostgreSQL 提供 .pgpass 文件。",
 	},
 	PurgeJobMissing: {
 		"pg_cron 没有清理任务", "已安装 pg_cron，但过期的幂等键由 `payonce serve` 删除。",
