@@ -2425,16 +2425,16 @@ public class IdempotencyGuard implements Filter {
             }
             Guard guard = new Guard(database, schema);
             long total = 0;
-            try (Connection db = database.getConnection()) {
-                String from = "-infinity";
-                for (int deleted = -1; deleted != 0 && !Thread.currentThread().isInterrupted(); total += deleted) {
+            String from = "-infinity";
+            for (int deleted = -1; deleted != 0 && !Thread.currentThread().isInterrupted(); total += deleted) {
+                try (Connection db = database.getConnection()) {
                     Row batch = purgeBatch(guard, db, from);
                     deleted = (Integer) batch.columns().get("deleted");
                     from = Objects.requireNonNullElse(batch.text("last"), from);
                 }
-            }
-            if (!Thread.currentThread().isInterrupted()) {
-                logOverdue(guard, database);
+                if (total == 0 && !Thread.currentThread().isInterrupted()) {
+                    logOverdue(guard, database); // After the last batch, this check could read the deleted keys again.
+                }
             }
             return total;
         }

@@ -17,7 +17,7 @@ class PurgeTest {
         long many = countIndexReads(30_000);
         System.out.println("index entries: " + few + ", " + many);
         assertThat(few).isGreaterThanOrEqualTo(3000);
-        assertThat(many).isLessThanOrEqualTo(12 * few);
+        assertThat(many).isLessThanOrEqualTo(12 * few).isLessThan(45_000);
     }
 
     @Test
@@ -41,14 +41,15 @@ class PurgeTest {
         return database.jdbc().queryForObject("SELECT sum(idx_tup_read) FROM pg_stat_user_indexes", Long.class);
     }
 
-    /** Each key has another expiry time. One more key has not expired. */
+    /** Each key has another expiry time, early enough for the installation's check to read it. One more is live. */
     private static Database createWithExpiredKeys(int keys) {
         Database database = Database.createWithGuard();
         database.jdbc().execute("""
             SELECT guard.once('old', '0');
             INSERT INTO guard.idempotency_keys SELECT copy.*
               FROM guard.idempotency_keys AS k, generate_series(1, %d) AS i, jsonb_populate_record(k,
-                   jsonb_build_object('key', i, 'expires_at', now() - i * interval '1 s')) AS copy""".formatted(keys));
+                   jsonb_build_object('key', i, 'expires_at', now() - make_interval(days => 9, secs => i))) AS copy
+            """.formatted(keys));
         return database;
     }
 }
