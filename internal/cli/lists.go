@@ -141,8 +141,10 @@ func newOrdersList() *cobra.Command {
 	return l.command(&cobra.Command{
 		Short: "List orders, newest first",
 		Long: `Lists orders, newest first, and says whether each is deliverable.
---state owed lists the orders whose buyers are owed a refund: refused orders
-that are not refunded yet, and orders with an open refund_failed case.`,
+--state owed lists the orders whose buyers are owed money: refused orders that
+are not refunded yet, refunds that did not arrive, and second or late payments.
+The amount and the provider are the order's own, not those of the debt. Read
+"payonce orders show" before you repay anything.`,
 	})
 }
 
