@@ -38,13 +38,16 @@ test: ## Test the guard's SQL, the payment API, the adapters and the migrations;
 # Flags for `make overhead`. The assignment keeps the environment from choosing a database.
 OVERHEAD :=
 
-# It builds with the flags of `make run`, to share Go's build cache.
+# It builds with the flags of `make run`, to share Go's build cache. xargs splits the flags and honors their quotes, so
+# that the shell never interprets a URL's & or $.
 .PHONY: overhead
+overhead: export OVERHEAD_FLAGS := $(value OVERHEAD)
 overhead: ## Measure in a minute how much latency the guard adds here; needs only Go and PostgreSQL
 	@scripts/check-go.sh
 	@$(if $(findstring --database-url,$(value OVERHEAD)),,PAYONCE_DATABASE_URL= scripts/install-postgres.sh >&2)
 	@echo "Building the benchmark. The first time, this takes a few minutes." >&2
-	@CGO_ENABLED=0 go run -trimpath ./bench overhead $(value OVERHEAD)
+	@flags=$$(xargs printf '%s\n' <<<"$$OVERHEAD_FLAGS") && set -f && IFS=$$'\n' && \
+		CGO_ENABLED=0 go run -trimpath ./bench overhead $$flags
 
 .PHONY: test-all
 test-all: test test-unit test-slow test-nightly test-pooler matrix simulate test-race ## Run all tests except on Docker and Citus, and install what they need

@@ -69,6 +69,9 @@ func (s summary) format() string {
 		"Medians are within %.2f ms (95 %% confidence). Each p99 is rough: a row has\n"+
 		"%d requests back to back, and %d apart. Every request wrote its rows.\n",
 		margin, s.find(backToBack, newKey).Count(), s.find(paced, newKey).Count())
+	if strings.Contains(screen.String(), "borderline") {
+		fmt.Fprintf(&screen, "Borderline: the medians are under %d ms, but the noise could reach it.\n", budget)
+	}
 	if s.lacksAppRole {
 		screen.WriteString("\nThe payment API's rows are left out: it needs the role payonce_app, which this\n" +
 			"server lacks. An administrator can run: CREATE ROLE payonce_app NOLOGIN;\n")

@@ -136,6 +136,7 @@ func TestOverheadOnTheUsersServer(t *testing.T) {
 		for want, args := range map[string][]string{
 			"role reader lacks CREATEDB":     {"--database-url", s.as("reader", "")},
 			"password authentication failed": {"--database-url", strings.Replace(good, "Word", "wrong", 1)},
+			"read-only transaction":          {"--database-url", good + "&default_transaction_read_only=on"},
 			"is empty":                       {"--database-url", ""},
 			"names no host":                  {"--database-url", "postgres:///shop"},
 			"PGHOST is not used":             {"--database-url", "dbname=shop"},
@@ -149,6 +150,7 @@ func TestOverheadOnTheUsersServer(t *testing.T) {
 			screen, progress, err := runOverhead(t, environment, args...)
 			require.Error(t, err, want)
 			require.Contains(t, progress, want)
+			require.NotContains(t, progress, "DROP DATABASE")
 			require.Empty(t, screen)
 		}
 	})

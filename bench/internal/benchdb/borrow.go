@@ -141,12 +141,16 @@ func (l *loan) create(ctx context.Context, name string) (string, error) {
 		// An abandoned CREATE DATABASE could commit after the DROP has found nothing.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), changeTimeout)
 		defer cancel()
-		l.created = append(l.created, name)
-		// template1 may be in use, or hold the user's objects. Sessions of other roles would keep the DROP waiting.
-		for _, sql := range []string{"CREATE DATABASE %s TEMPLATE template0", "REVOKE ALL ON DATABASE %s FROM PUBLIC"} {
-			if _, err := conn.Exec(ctx, fmt.Sprintf(sql, name)); err != nil {
-				return fmt.Errorf("create a scratch database: %w", err)
-			}
+		// template1 may be in use, or hold the user's objects.
+		_, err := conn.Exec(ctx, "CREATE DATABASE "+name+" TEMPLATE template0")
+		if err == nil || conn.IsClosed() { // A refusal leaves the connection open, and no database.
+			l.created = append(l.created, name)
+		}
+		if err == nil { // Sessions of other roles would keep the DROP waiting.
+			_, err = conn.Exec(ctx, "REVOKE ALL ON DATABASE "+name+" FROM PUBLIC")
+		}
+		if err != nil {
+			return fmt.Errorf("create a scratch database: %w", err)
 		}
 		return nil
 	})
