@@ -230,7 +230,8 @@ class ClaimPlaceTest {
 
     @Test
     void keepsTheSchemasOfASessionApart() {
-        run(prepare(), () -> {
+        String url = relay.formatUrl(DATABASE) + "&options=-c%20synchronous_commit=off"; // The guard's pool has it too.
+        run(prepare().withPropertyValues("spring.datasource.url=" + url), () -> {
             assertThat(send("/checkout", "shared", false)).isEqualTo("201");
             jdbc.execute("SET search_path = acme, public");
             assertThat(send("/checkout", "shared", false)).isEqualTo("422 key_reused");
@@ -264,14 +265,16 @@ class ClaimPlaceTest {
         return countTrips("/checkout", inView) - countTrips("/unguarded", inView);
     }
 
-    /** Counts the second request, because the first one on a connection also looks for a pooler. */
+    /** Returns the least of three requests, because the driver and the guard spend some round trips only once. */
     private int countTrips(String path, boolean inView) throws Exception {
-        for (int i = 0; i < 2; i++) {
+        int least = Integer.MAX_VALUE;
+        for (int i = 0; i < 3; i++) {
             relay.roundTrips.set(0);
             assertThat(send(path, UUID.randomUUID().toString(), inView)).isEqualTo("201");
+            least = Math.min(least, relay.roundTrips.get());
         }
         takeSeen();
-        return relay.roundTrips.get();
+        return least;
     }
 
     /** Sends a new key twice, and returns what its only handler saw. */

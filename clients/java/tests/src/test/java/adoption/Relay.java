@@ -9,8 +9,10 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** Passes connections on to the test's server. It counts a round trip whenever a client sends data after a reply. */
+/** Passes connections on to the test's server. It counts the messages whose reply the driver waits for. */
 final class Relay implements AutoCloseable {
+    private static final String SYNC = "S\0\0\0\4";
+
     final AtomicInteger roundTrips = new AtomicInteger();
     private final ServerSocket listener = new ServerSocket(0, 50, InetAddress.getByName("127.0.0.1"));
     private final AtomicReference<String> trap = new AtomicReference<>();
@@ -40,10 +42,10 @@ final class Relay implements AutoCloseable {
     private void link(Socket client) throws IOException {
         int port = Database.findServer().getPort();
         Socket server = new Socket(Database.findServer().getHost(), port < 0 ? 5432 : port);
-        AtomicBoolean hasReply = new AtomicBoolean();
         AtomicBoolean isTrapped = new AtomicBoolean();
         start(() -> copy(client, server, data -> {
-            if (hasReply.getAndSet(false)) {
+            // The driver sends BEGIN as a simple query, sometimes in its own packet, and does not wait for its reply.
+            if (data.endsWith(SYNC) || data.startsWith("Q") && !data.startsWith("BEGIN", 5)) {
                 roundTrips.incrementAndGet();
             }
             String text = trap.get();
@@ -52,7 +54,6 @@ final class Relay implements AutoCloseable {
             }
         }));
         start(() -> copy(server, client, data -> {
-            hasReply.set(true);
             if (isTrapped.get()) {
                 throw new IOException("the reply is lost");
             }
