@@ -17,8 +17,9 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_now timestamptz := clock_timestamp();
-    v_row payments.movements;
+    v_now     timestamptz := clock_timestamp();
+    v_paid_at timestamptz := CASE WHEN p_evidence.paid_at <= v_now + interval '10 seconds' THEN p_evidence.paid_at END;
+    v_row     payments.movements;
 BEGIN
     IF payments.may_meet_lost_cancel(p_charge => p_charge, p_lost_before => 'infinity') THEN
         RETURN false;
@@ -26,8 +27,7 @@ BEGIN
     UPDATE payments.movements AS m
        SET status = 'succeeded', trade_no = p_evidence.trade_no, request_state = 'settled', due_at = NULL,
            failure_code = NULL, failure_message = NULL, failure_advice = NULL, needs_buyer = false, rechecks = 0,
-           unmarked = false, updated_at = v_now,
-           paid_at = CASE WHEN p_evidence.paid_at <= v_now + interval '10 seconds' THEN p_evidence.paid_at END
+           unmarked = false, paid_at = v_paid_at, updated_at = v_now
      WHERE m.merchant = p_charge.merchant AND m.movement_id = p_charge.movement_id
        AND (m.status = 'pending' AND NOT (m.direct OR m.debiting OR m.submitted) AND m.unused IS NOT TRUE
             AND m.reversal_sent_at IS NULL AND m.stalled_since IS NULL
