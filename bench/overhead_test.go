@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"os/signal"
 	"regexp"
 	"strconv"
 	"strings"
@@ -169,7 +170,11 @@ func TestOverheadOnTheUsersServer(t *testing.T) {
 		require.Contains(t, screen, "No verdict: commits are not durable (off: synchronous_commit).")
 	})
 
-	for name, signal := range map[string]syscall.Signal{"Installing": syscall.SIGHUP, "Measuring": syscall.SIGINT} {
+	interrupts := map[string]syscall.Signal{"Installing": syscall.SIGHUP, "Measuring": syscall.SIGINT}
+	if signal.Ignored(syscall.SIGHUP) { // Under nohup, the command would ignore it too, and measure for hours.
+		interrupts["Installing"] = syscall.SIGTERM
+	}
+	for name, interrupt := range interrupts {
 		t.Run("interrupted while "+name, func(t *testing.T) {
 			s.requireUnchanged(t)
 			cmd := newOverheadProcess(t, "--database-url", s.as("creator", ""), "--scale", "1000")
@@ -185,7 +190,7 @@ func TestOverheadOnTheUsersServer(t *testing.T) {
 				return err == nil && exists
 			}, time.Minute, 5*time.Millisecond)
 			require.NoError(t, progress.Close()) // The signal also ends a pipeline's reader.
-			require.NoError(t, syscall.Kill(-cmd.Process.Pid, signal))
+			require.NoError(t, syscall.Kill(-cmd.Process.Pid, interrupt))
 			require.EqualError(t, cmd.Wait(), "exit status 1")
 		})
 	}
