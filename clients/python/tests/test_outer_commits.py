@@ -70,6 +70,21 @@ def take_driver(db: Session) -> None:
     db.info["driver"] = db.connection().connection.dbapi_connection
 
 
+def listen_for_driver(db: Session) -> None:
+    def keep(connection: Any, cursor: Any, *_: Any) -> None:
+        db.info["driver"] = cursor.connection
+
+    event.listen(db.connection(), "before_cursor_execute", keep)
+
+
+def roll_back_as_text(db: Session) -> None:
+    db.execute(text("ROLLBACK"))
+
+
+def refuse_connections(db: Session) -> None:
+    event.listen(db.get_bind(), "do_connect", lambda *_: 1 / 0)
+
+
 def commit_on_taken_driver(db: Session) -> None:
     db.info["driver"].commit()
 
@@ -347,6 +362,25 @@ class UnchangedTest(MiddlewareCase):
                     await self.check([write], [ending, crash], "500", 1, before=take_driver)
                     await self.check([write], [in_middleware(take_driver), ending, crash], "500", 1)
 
+    async def test_middleware_has_committed_and_new_connections_are_refused(self) -> None:
+        for driver in ("psycopg2", "psycopg"):
+            for steps in [[end] for end in BYPASSES] + [[commit_as_text, abort], [commit_on_driver, spoil]]:
+                self.use_engine(with_driver(driver))
+                with self.subTest(driver), self.assertNoLogs("payonce"):
+                    await self.check([self.insert], [in_middleware(refuse_connections, *steps), crash], "500", 1)
+
+    async def test_commit_on_the_driver_of_a_listener(self) -> None:
+        end, options = commit_on_taken_driver, {"before": listen_for_driver}
+        for driver in ("psycopg2", "psycopg"):
+            self.use_engine(with_driver(driver))
+            with self.subTest(driver), self.assertNoLogs("payonce"):
+                for after in (skip, select, abort, Session.rollback, Session.connection):
+                    await self.check([self.insert, end, after], [self.await_storing, crash], "500", 1, **options)
+                    await self.check([self.add], [in_middleware(Session.flush, end, after), crash], "500", 1, **options)
+                for fault, first in [*FAULTS, (commit, "201")]:
+                    await self.check([self.insert, end], [fault], first, 1, **options)
+                    await self.check([self.insert], [in_middleware(end), fault], first, 1, **options)
+
     async def test_middleware_sets_up_the_driver_before_it_flushes(self) -> None:
         def set_isolation(db: Session) -> None:
             db.connection().connection.set_session(isolation_level="SERIALIZABLE")
@@ -527,6 +561,19 @@ class LostWritesTest(MiddlewareCase):
                 await self.check_doubt([self.insert], [in_middleware(*steps), crash], "500")
             await self.check_doubt([self.add], [in_middleware(commit_on_driver), fail_commit], "500")
 
+    async def test_commit_without_the_session_fails_and_new_connections_are_refused(self) -> None:
+        for end in BYPASSES:
+            self.use_engine(with_driver("psycopg2"))
+            self.serve([self.insert], [in_middleware(refuse_connections, spoil, end)])
+            await self.expect("500", "409 outcome_unknown", writes=0)
+            await self.guard.close()
+
+    async def test_rollback_as_text_is_no_commit(self) -> None:
+        for after in (skip, select):
+            await self.check_doubt([self.insert], [in_middleware(roll_back_as_text, after), crash], "500")
+        self.use_engine(with_driver("psycopg"))  # psycopg2 would begin no transaction for the second write
+        await self.check_doubt([self.insert, roll_back_as_text, self.insert], [fail_commit], "500")
+
     async def test_commit_on_asyncpg_fails(self) -> None:
         for end in (select, Session.commit, commit_as_text, commit_on_driver, commit_on_asyncpg):
             with self.subTest(end.__name__):
@@ -534,12 +581,13 @@ class LostWritesTest(MiddlewareCase):
                 await self.expect("500", "409 outcome_unknown", writes=0)
 
     async def test_database_cannot_say_whether_middleware_committed(self) -> None:
-        def refuse_connections(db: Session) -> None:
-            event.listen(self.engine, "do_connect", lambda *_: 1 / 0)
+        def cut_connection(db: Session) -> None:
+            admin.execute("SELECT pg_terminate_backend(%s, 5000)", [db.info["driver"].info.backend_pid])
 
-        self.serve([self.insert], [in_middleware(commit_as_text, refuse_connections), crash])
+        ending = in_middleware(take_driver, refuse_connections, cut_connection, commit_on_taken_driver)
+        self.serve([self.insert], [ending])
         with self.assertLogs("payonce", "ERROR") as logs:
-            await self.expect("500", "409 outcome_unknown", writes=1)
+            await self.expect("500", "409 outcome_unknown", writes=0)
         self.assertIn("could not learn", logs.output[0])
 
     async def test_ordinary_requests_get_no_extra_sql(self) -> None:
@@ -568,7 +616,8 @@ class LostWritesTest(MiddlewareCase):
 
         chance = random.Random(7)
         statements = {"SELECT": [], "insert": ["write"], "WITH a AS (DELETE": ["write"], "COMMIT": ["commit"]}
-        statements |= {"UPDATE": ["write"], "END": ["commit"]}
+        statements |= {"UPDATE": ["write"], "END": ["commit"], "rollback": ["end"], "PREPARE TRANSACTION": ["end"]}
+        statements |= {"ROLLBACK TO": [], "ROLLBACK WORK TO SAVEPOINT": [], "PREPARE": []}
         for start, effects in statements.items():
             self.assertEqual(list(list_effects(start + " x")), effects)
         for _ in range(500):

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from functools import cache
 from importlib import import_module
 from types import SimpleNamespace
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from .errors import SetupError
 
@@ -32,6 +32,8 @@ _NEEDS = {
     "ninja": {"ninja.operation:Operation": "view_func"},
 }
 _OWN_CALLERS = ("sqlalchemy.", "payonce.")
+Access = Literal["application", "commit", "rollback"]
+_ENDS: dict[str, Access] = {"_commit_impl": "commit", "_rollback_impl": "rollback"}
 
 
 @cache
@@ -127,15 +129,20 @@ def is_flushing(session: Any) -> bool:
     return bool(getattr(session, "_flushing", False))
 
 
-def watch_driver_access(connection_class: Any, note: Callable[[Any, bool], None]) -> bool:
+def is_pg8000_idle(driver: Any) -> bool:
+    """Reports whether a connection is pg8000's and has no transaction, which only its private _in_transaction shows."""
+    return getattr(driver, "_in_transaction", None) is False
+
+
+def watch_driver_access(connection_class: Any, note: Callable[[Any, Access], None]) -> bool:
     """Wraps SQLAlchemy's Connection.connection, the property that leads to the driver, which has no event.
 
-    It calls note(connection, False) before the application gets the driver, and note(connection, True) before the
-    private Connection._commit_impl does. The public commit event would turn on all events of every connection.
-    It returns False, and changes nothing, if that method is missing.
+    It calls note before the application gets the driver, and before the private _commit_impl or _rollback_impl does.
+    Their public events would turn on all events of every connection.
+    It returns False, and changes nothing, if one of these methods is missing.
     """
     plain = connection_class.connection
-    if not (isinstance(plain, property) and plain.fget and hasattr(connection_class, "_commit_impl")):
+    if not (isinstance(plain, property) and plain.fget and all(hasattr(connection_class, name) for name in _ENDS)):
         return False
     get_plain = plain.fget
 
@@ -143,12 +150,12 @@ def watch_driver_access(connection_class: Any, note: Callable[[Any, bool], None]
         try:
             caller = sys._getframe(1)
         except ValueError:  # the greenlet of AsyncConnection.get_raw_connection
-            note(connection, False)
+            note(connection, "application")
         else:
-            if (name := caller.f_code.co_name) == "_commit_impl":
-                note(connection, True)
+            if (name := caller.f_code.co_name) in _ENDS:
+                note(connection, _ENDS[name])
             elif name != "_begin_impl" and not caller.f_globals.get("__name__", "").startswith(_OWN_CALLERS):
-                note(connection, False)
+                note(connection, "application")
         return get_plain(connection)
 
     connection_class.connection = property(get, plain.fset, plain.fdel, plain.__doc__)

@@ -1,4 +1,4 @@
-"""Tells from SQL text whether it writes or commits."""
+"""Tells from SQL text whether it writes, commits, or ends its transaction in another way."""
 
 import re
 from collections.abc import Sequence
@@ -6,7 +6,8 @@ from typing import Literal
 
 _EFFECT = re.compile(
     r"(?:\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
-    r"(?:(COMMIT|END)|(?:WITH\b.*?[()]\s*)?(?:INSERT|UPDATE|DELETE|MERGE|CALL))\b",
+    r"(?:(COMMIT|END)|(ROLLBACK(?!\s+(?:\w+\s+)?TO\b)|ABORT|PREPARE\s+TRANSACTION)"
+    r"|(?:WITH\b.*?[()]\s*)?(?:INSERT|UPDATE|DELETE|MERGE|CALL))\b",
     re.IGNORECASE | re.DOTALL,
 )
 _QUOTE_OR_COMMENT = re.compile(
@@ -16,9 +17,10 @@ _QUOTE_OR_COMMENT = re.compile(
 _AMBIGUOUS = re.compile(r"""\\['"]|/\*(?:(?!\*/).)*?/\*""", re.DOTALL)
 
 
-def list_effects(sql: str) -> Sequence[Literal["write", "commit"]]:
+def list_effects(sql: str) -> Sequence[Literal["write", "commit", "end"]]:
     """Returns the effect of each statement that has one. Of ambiguous text, only the first statement counts."""
     if ";" not in sql and sql.startswith(("SELECT ", "INSERT ", "UPDATE ", "DELETE ")):  # as the ORM sends them
         return () if sql[0] == "S" else ("write",)
     statements = [sql] if _AMBIGUOUS.search(sql) else _QUOTE_OR_COMMENT.sub(" ", sql).split(";")
-    return ["commit" if match[1] else "write" for match in map(_EFFECT.match, statements) if match]
+    matches = filter(None, map(_EFFECT.match, statements))
+    return ["commit" if match[1] else "end" if match[2] else "write" for match in matches]

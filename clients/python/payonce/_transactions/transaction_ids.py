@@ -5,13 +5,25 @@ from contextlib import closing, suppress
 from typing import Any
 
 from .._core.errors import log
-from .._core.private import create_engine_connection
+from .._core.private import create_engine_connection, is_pg8000_idle
 from .._postgres.deadline import FINISH_TIMEOUT
 
 
 def has_ids(connection: Any) -> bool:
     dialect = connection.dialect
     return bool(dialect.name == "postgresql" and (dialect.server_version_info or ()) >= (13,))
+
+
+def is_idle(connection: Any) -> bool:
+    """Reports whether the driver of a SQLAlchemy connection knows that it has no transaction. It sends nothing."""
+    with suppress(Exception):
+        driver = connection.connection.driver_connection
+        if info := getattr(driver, "info", None):  # psycopg and psycopg2
+            return bool(info.transaction_status == 0)
+        if hasattr(driver, "is_in_transaction"):  # asyncpg
+            return not driver.is_in_transaction()
+        return getattr(driver, "in_transaction", None) is False or is_pg8000_idle(driver)  # the first is SQLite's
+    return False
 
 
 def read_id(connection: Any, assigns: bool) -> int | None:
@@ -28,20 +40,35 @@ def read_id(connection: Any, assigns: bool) -> int | None:
     return None
 
 
+def roll_back_and_ask(connection: Any, transaction_id: int) -> bool:
+    """Reports whether a transaction is known to have committed. Call it only as the connection rolls back.
+
+    It rolls back first, because an aborted transaction answers no query.
+    """
+    with suppress(Exception):
+        connection.connection.rollback()
+        return _is_committed(connection.connection, transaction_id)
+    return False
+
+
 async def has_committed(engine: Any, transaction_id: int) -> bool:
     """Asks on a new connection, because the guard's database may be another server, and the engine's pool full."""
     from sqlalchemy.util import greenlet_spawn
 
-    def ask() -> Any:
+    def ask() -> bool:
         with closing(create_engine_connection(engine)) as driver:
-            return _fetch(driver, f"SELECT pg_catalog.pg_xact_status('{transaction_id}')")
+            return _is_committed(driver, transaction_id)
 
     try:
         asking = greenlet_spawn(ask) if engine.dialect.is_async else asyncio.to_thread(ask)
-        return bool(await asyncio.wait_for(asking, FINISH_TIMEOUT) == "committed")
+        return bool(await asyncio.wait_for(asking, FINISH_TIMEOUT))
     except Exception as error:
         log.error("could not learn whether middleware has committed a handler's writes: %r", error)
         return False
+
+
+def _is_committed(driver: Any, transaction_id: int) -> bool:
+    return bool(_fetch(driver, f"SELECT pg_catalog.pg_xact_status('{transaction_id}')") == "committed")
 
 
 def _fetch(driver: Any, query: str) -> Any:

@@ -2,7 +2,8 @@
 
 An application can also commit without its session: with SQL text, on the Connection or on the driver. If it may have
 done so by the handler's end, the writes count as committed. After that, PostgreSQL is asked. Only such applications
-get any SQL from this module.
+get any SQL from this module. A commit on a driver that the application has from elsewhere, as from an event listener,
+shows only afterwards: the driver is idle, although nothing that was seen has ended its transaction.
 """
 
 import sys
@@ -14,7 +15,7 @@ from typing import Any
 from weakref import ref
 
 from .._core.errors import SetupError
-from .._core.private import get_session_connections, is_flushing, require_members, watch_driver_access
+from .._core.private import Access, get_session_connections, is_flushing, require_members, watch_driver_access
 from . import transaction_ids
 from .sql_text import list_effects
 
@@ -59,6 +60,7 @@ class Writes:
         self._sessions, self.is_watching, sessions.writes = sessions, True, self
         self._earlier: dict[tuple[int, object], object] = {}  # holds each object, so that its ID is not reused
         self._bypassed: list[tuple[Any, int]] = []  # the engine and ID of each transaction to ask about
+        self._open: set[ref[Any]] = set()  # the connections with writes whose transaction has no known ID or end
         for session in self._list_sessions():
             if session.get_transaction():
                 self._earlier |= _find_changes(session)
@@ -67,6 +69,8 @@ class Writes:
     def leave_handler(self) -> bool:
         """Stops watching for new writes, and reports whether a session still has uncommitted ones."""
         is_open = False
+        if self._open:
+            self._look_for_idle_drivers()
         for session in self._list_sessions():
             is_open |= bool(self._mark(session, needs_changes=True))
         self.is_watching, self._earlier, self._sessions.writes = False, {}, None
@@ -79,11 +83,60 @@ class Writes:
 
     async def look_for_commit(self) -> None:
         """Updates has_committed, if middleware may have committed without the session."""
+        self._look_for_idle_drivers()
         for engine, transaction_id in self._bypassed:
             if not self.has_committed and await transaction_ids.has_committed(engine, transaction_id):
                 self.has_committed = True
 
-    def note_write(self, connection: Any, cursor: Any, is_own: bool) -> None:
+    def note_statement(self, connection: Any, cursor: Any, statement: str) -> None:
+        """Runs before a statement is sent."""
+        if self._open:
+            self._look_for_idle_driver(connection)
+        for effect in list_effects(statement):
+            if effect == "write":
+                self._note_write(connection, cursor, self.is_watching and _current.get() is self)
+            elif effect == "commit":
+                self._note_bypass(connection, is_commit=True)
+            else:
+                self._open.discard(ref(connection))
+
+    def note_access(self, connection: Any, access: Access) -> None:
+        """Runs before the application gets the connection's driver, and before a commit or rollback on it."""
+        if access == "rollback":
+            self._look_for_idle_driver(connection)
+            self._open.discard(ref(connection))
+            self._ask_before_release(connection)
+        elif access == "application":
+            self._look_for_idle_driver(connection)
+            self._note_bypass(connection, is_commit=False)
+        elif self._note_bypass(connection, is_commit=True):
+            connection.connection.commit()  # nothing follows SQLAlchemy's own call, which would show its success
+            self._note_commit()
+
+    def _ask_before_release(self, connection: Any) -> None:
+        """Asks about bypassed transactions on a connection that is rolling back, since a new one may be refused."""
+        for engine, transaction_id in self._bypassed:
+            is_unknown = engine is connection.engine and not self.has_committed
+            if is_unknown and transaction_ids.roll_back_and_ask(connection, transaction_id):
+                self._note_commit()
+
+    def _look_for_idle_drivers(self) -> None:
+        for weak in list(self._open):
+            if (connection := weak()) and not connection.invalidated:
+                self._look_for_idle_driver(connection)
+
+    def _look_for_idle_driver(self, connection: Any) -> None:
+        if ref(connection) in self._open and transaction_ids.is_idle(connection):
+            self._open.discard(ref(connection))
+            if mark := self._find_mark(connection):
+                _remove_connection(mark, connection)
+            self._note_commit()
+
+    def _note_commit(self) -> None:
+        self.has_committed = True
+        self.on_commit()
+
+    def _note_write(self, connection: Any, cursor: Any, is_own: bool) -> None:
         """Runs before a write is sent. One that is not the handler's own may still flush the handler's objects."""
         session = self._find_session(connection)
         if not is_own:
@@ -93,29 +146,37 @@ class Writes:
         else:
             mark = self._mark(session, needs_changes=bool(self._earlier) and is_flushing(session))
         if mark:
-            mark.connections.setdefault(connection)
+            if not mark.connections.setdefault(connection):
+                self._open.add(ref(connection))
             connection._payonce_session = ref(session)
             if _is_exposed(connection):
-                self.note_bypass(connection, is_commit=False)
+                self._note_bypass(connection, is_commit=False)
 
-    def note_bypass(self, connection: Any, is_commit: bool) -> None:
-        """Runs before a commit on the connection, and when the application is able to commit on its driver."""
-        session = (weak := getattr(connection, "_payonce_session", None)) and weak()
-        mark = _get_mark(session) if session and session.is_active else None  # it is inactive during its own commit
-        if not (mark and mark.writes is self and connection in mark.connections) or mark.connections[connection]:
-            return
+    def _note_bypass(self, connection: Any, is_commit: bool) -> bool:
+        """Runs before a commit on the connection, and when the application is able to commit on its driver.
+
+        Reports whether it has read the ID of a transaction with the handler's writes.
+        """
+        self._open.discard(ref(connection))
+        if not (mark := self._find_mark(connection)) or mark.connections[connection]:
+            return False
         if self.is_watching:
             self.has_committed = True
             if is_commit:
-                del mark.connections[connection]
-                if not mark.connections:
-                    _clear_mark(session)
+                _remove_connection(mark, connection)
         elif transaction_id := transaction_ids.read_id(connection, assigns=True):
             mark.connections[connection] = transaction_id
             self._bypassed.append((connection.engine, transaction_id))
+            return True
         elif not (is_commit and transaction_ids.has_ids(connection)):  # else it has aborted, and will roll back
-            self.has_committed = True
-            self.on_commit()
+            self._note_commit()
+        return False
+
+    def _find_mark(self, connection: Any) -> _Mark | None:
+        """Returns the mark that says that the connection has this handler's writes."""
+        session = (weak := getattr(connection, "_payonce_session", None)) and weak()
+        mark = _get_mark(session) if session and session.is_active else None  # it is inactive during its own commit
+        return mark if mark and mark.writes is self and connection in mark.connections else None
 
     def _find_session(self, connection: Any) -> Any:
         """Returns the session that commits the connection's transaction, or None."""
@@ -153,6 +214,12 @@ def _get_mark(session: Any) -> _Mark | None:
 def _clear_mark(session: Any) -> None:
     if transaction := session.get_transaction():
         transaction._payonce_mark = None
+
+
+def _remove_connection(mark: _Mark, connection: Any) -> None:
+    del mark.connections[connection]
+    if not mark.connections:
+        _clear_mark(connection._payonce_session())
 
 
 def _is_autocommit(connection: Any, cursor: Any) -> bool:
@@ -197,18 +264,14 @@ def _find_writes() -> Writes | None:
 
 def _note_statement(cursor: Any, statement: str, parameters: Any, context: Any) -> None:
     if context and (writes := _find_writes()):
-        for effect in list_effects(statement):
-            if effect == "commit":
-                writes.note_bypass(context.root_connection, is_commit=True)
-            else:
-                writes.note_write(context.root_connection, cursor, writes.is_watching and _current.get() is writes)
+        writes.note_statement(context.root_connection, cursor, statement)
 
 
-def _note_access(connection: Any, is_commit: bool) -> None:
-    if not is_commit:
+def _note_access(connection: Any, access: Access) -> None:
+    if access == "application":
         connection._payonce_is_exposed = True
     if hasattr(connection, "_payonce_session") and (writes := _find_writes()):
-        writes.note_bypass(connection, is_commit)
+        writes.note_access(connection, access)
 
 
 def _note_plain_statement(cursor: Any, statement: str, context: Any) -> None:
