@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -46,6 +47,33 @@ type street struct {
 
 	mu   sync.Mutex
 	keys []string // the idempotency keys of the payment requests that reached the shop
+
+	chargeRequests atomic.Int64 // the requests for a charge that payonce has answered, other than with 503
+}
+
+// statusWriter remembers the status of a response.
+type statusWriter struct {
+	http.ResponseWriter
+	status int
+}
+
+func (w *statusWriter) WriteHeader(status int) {
+	w.status = status
+	w.ResponseWriter.WriteHeader(status)
+}
+
+func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// countCharges wraps payonce's API. It sees fewer requests than the shop, because one that the browser drops while the
+// shop is storing the order goes no further.
+func (s *street) countCharges(api http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		response := &statusWriter{ResponseWriter: w}
+		api.ServeHTTP(response, r)
+		if r.Method == http.MethodPost && r.URL.Path == "/v1/charges" && response.status != http.StatusServiceUnavailable {
+			s.chargeRequests.Add(1)
+		}
+	}
 }
 
 func open(t *testing.T, adjustments ...func(*shop)) *street {
@@ -61,7 +89,7 @@ func open(t *testing.T, adjustments ...func(*shop)) *street {
 	all, err := providers.Configured(keys.Configure(providersAt.URL, address), nil)
 	require.NoError(t, err)
 	served, _ := servertest.New(t, db.AppURL, all, server.DefaultConfig(), slog.New(slog.DiscardHandler))
-	s.reconcile, web.Config.Handler = served.Reconciler, served.API
+	s.reconcile, web.Config.Handler = served.Reconciler, s.countCharges(served.API)
 	web.Start()
 	t.Cleanup(web.Close)
 

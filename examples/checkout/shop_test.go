@@ -18,6 +18,8 @@ func TestTenClicks(t *testing.T) {
 	b := open(t).buyer("en")
 	require.NoError(t, b.simulator.Arm(pspsim.Fault{Provider: "wechat", Op: "charge", Fault: "delay", DelayMS: 500}))
 	b.pays("wechat", 10)
+	b.code()
+	b.do(chromedp.Reload()) // a repeat that reaches payonce even if a slow shop has dropped nine clicks
 	b.press(b.code(), "pay")
 	b.sees("shipped")
 	keys := b.attempts()
@@ -29,8 +31,8 @@ func TestTenClicks(t *testing.T) {
 	require.Eventually(t, func() bool {
 		b.do(chromedp.Reload())
 		b.sees("shipped")
-		return b.readDuplicates() == strconv.Itoa(len(b.attempts())-1)
-	}, patience, tick, "the page counts every request but the first")
+		return b.readDuplicates() == strconv.FormatInt(b.chargeRequests.Load()-1, 10)
+	}, patience, tick, "the page counts every request to payonce but the first")
 }
 
 func TestReloadInTheMiddle(t *testing.T) {
