@@ -6,6 +6,7 @@ import subprocess
 import sys
 import unittest
 import uuid
+import warnings
 from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import patch
@@ -122,6 +123,19 @@ class Pg8000Test(AppTest):
             def order(claim: payonce.Claim) -> None:
                 claim.tx.add(Write(key=self.key))
 
+            await self.expect("201", "201 replay", writes=1)
+
+    async def test_route_without_transaction_causes_no_warning(self) -> None:
+        engine = create_engine(make_url(with_driver("pg8000")).difference_update_query(["sslmode"]))
+        self.addCleanup(engine.dispose)
+
+        @self.route()
+        def order() -> None:
+            with Session(engine) as db, db.begin():
+                db.add(Write(key=self.key))
+
+        with warnings.catch_warnings():
+            warnings.simplefilter("error", UserWarning)
             await self.expect("201", "201 replay", writes=1)
 
 

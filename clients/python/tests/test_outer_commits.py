@@ -3,6 +3,7 @@
 import asyncio
 import inspect
 import random
+import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from typing import Any
@@ -254,6 +255,42 @@ class MiddlewareCase(AppTest):
 
         self.app.add_middleware(wrap)
 
+    async def time_out_before(self, write: Step, *steps: Step) -> None:
+        """Ends a request with 504. Only then does a thread of its middleware run the steps, and close the session."""
+
+        def end(db: Session) -> None:
+            with db, suppress(IntegrityError):
+                may_end.wait()
+                for step in steps:
+                    step(db)
+
+        def is_settled() -> bool:
+            query = "SELECT FROM guard.idempotency_keys WHERE key = %s AND lease_until > now()"
+            return self.is_stored() or not admin.execute(query, [self.key]).rowcount
+
+        await self.guard.close()
+        self.start()
+        may_end, threads = threading.Event(), []
+        self.addCleanup(may_end.set)
+
+        @self.app.middleware("http")
+        async def hold_session(request: Request, call_next: Any) -> Response:
+            request.state.db = Session(self.engine)
+            response = await call_next(request)
+            if threads:
+                return response
+            threads.append(asyncio.create_task(asyncio.to_thread(end, request.state.db)))
+            return Response(status_code=504)
+
+        @self.route()
+        async def order(request: Request) -> None:
+            write(request.state.db)
+
+        await self.expect("504", writes=0)
+        may_end.set()
+        await threads[0]
+        await asyncio.to_thread(wait_until, is_settled)
+
     async def post_first(self) -> str:
         try:
             return await asyncio.create_task(self.post())
@@ -368,6 +405,27 @@ class UnchangedTest(MiddlewareCase):
                 self.use_engine(with_driver(driver))
                 with self.subTest(driver), self.assertNoLogs("payonce"):
                     await self.check([self.insert], [in_middleware(refuse_connections, *steps), crash], "500", 1)
+
+    async def test_middleware_commits_in_a_thread_without_the_context(self) -> None:
+        def in_executor(step: Step) -> Any:
+            async def end(db: Session, response: Response) -> Response:
+                await asyncio.get_running_loop().run_in_executor(None, step, db)
+                return response
+
+            end.__name__ = step.__name__
+            return end
+
+        with self.assertNoLogs("payonce"):
+            for end in (Session.commit, *BYPASSES):
+                for write in (self.add, self.insert):
+                    await self.check([write], [in_executor(Session.flush), in_executor(end), crash], "500", 1)
+
+    async def test_thread_commits_after_a_timeout(self) -> None:
+        for write in (self.add, self.insert):
+            for end in (Session.commit, commit_as_text, commit_on_driver):
+                with self.subTest(write=write.__name__, end=end.__name__), self.assertNoLogs("payonce"):
+                    await self.time_out_before(write, Session.flush, end)
+                    await self.expect("201 replay", writes=1)
 
     async def test_commit_on_the_driver_of_a_listener(self) -> None:
         end, options = commit_on_taken_driver, {"before": listen_for_driver}
@@ -567,6 +625,48 @@ class LostWritesTest(MiddlewareCase):
             self.serve([self.insert], [in_middleware(refuse_connections, spoil, end)])
             await self.expect("500", "409 outcome_unknown", writes=0)
             await self.guard.close()
+
+    async def test_thread_fails_to_commit_after_a_timeout(self) -> None:
+        for steps in ([], [spoil, Session.commit]):
+            await self.time_out_before(self.insert, *steps)
+            await self.expect("409 outcome_unknown", writes=0)
+
+    async def test_session_that_is_left_open_is_given_up(self) -> None:
+        @self.app.middleware("http")
+        async def leak_session(request: Request, call_next: Any) -> Response:
+            request.state.db = db
+            await call_next(request)
+            return Response(status_code=500)
+
+        self.route()(self.build_handler())
+        with Session(self.engine) as db, patch("payonce._asgi.postponed.FINISH_TIMEOUT", 0.05):
+            with self.collect_logs() as logs:
+                await self.expect("500", writes=0)
+                await asyncio.to_thread(wait_until, lambda: logs)
+            self.assertIn("did not commit", logs[0])
+
+    async def test_commit_of_an_aborted_transaction(self) -> None:
+        for driver in ("psycopg2", "psycopg"):
+            self.use_engine(with_driver(driver))
+            await self.check_doubt([self.insert], [in_middleware(abort), commit, crash], "500")
+
+    async def test_middleware_undoes_its_savepoint_and_commits_a_log(self) -> None:
+        def undo(db: Session) -> None:
+            db.get_nested_transaction().rollback()
+            db.execute(text("INSERT INTO audits VALUES (NULL)"))
+
+        def try_flush(db: Session) -> None:
+            with suppress(IntegrityError):
+                db.flush()
+
+        async def redirect(db: Session, response: Response) -> Response:
+            return Response(status_code=303)
+
+        options = {"before": Session.begin_nested}
+        for write in (self.add, self.insert):
+            await self.check_doubt([write], [in_middleware(undo), commit, replace], "504", **options)
+        endings = [in_middleware(try_flush, undo), commit, redirect]
+        await self.check_doubt([self.add, add_duplicate], endings, "303", **options)
 
     async def test_rollback_as_text_is_no_commit(self) -> None:
         for after in (skip, select):

@@ -8,7 +8,10 @@ from starlette.responses import Response
 from starlette.types import Message, Send
 
 from .._core.threads import find_loop, shield, spawn
+from .._postgres.deadline import FINISH_TIMEOUT
 from .._transactions.writes import Writes
+
+_POLL_INTERVAL = 0.02
 
 
 class PostponedResponse:
@@ -35,13 +38,27 @@ class PostponedResponse:
 
     async def _store(self, finish: Callable[[bool], Awaitable[Response | None]]) -> None:
         try:
-            await self._is_due.wait()
-            self._writes.watch_middleware(False)
+            await self._watch_until_due()
             if not self._is_kept():
                 await self._writes.look_for_commit()
             self._other = await finish(not self._is_kept())
         finally:
             self._is_done.set()
+
+    async def _watch_until_due(self) -> None:
+        try:
+            await self._is_due.wait()
+            if not self._is_kept():
+                await self._wait_for_transactions()
+        finally:
+            self._writes.watch_middleware(False)
+
+    async def _wait_for_transactions(self) -> None:
+        """A timeout ends a request, but not the thread in which its middleware commits."""
+        deadline, is_open = self._loop.time() + FINISH_TIMEOUT, self._writes.may_commit()
+        while is_open and not self._is_kept() and self._loop.time() < deadline:
+            is_open = self._writes.may_commit()  # before the pause, because a commit is reported just after it ends
+            await asyncio.sleep(_POLL_INTERVAL)
 
     def _is_kept(self) -> bool:
         return self._writes.has_committed or self._is_confirmed
@@ -50,9 +67,9 @@ class PostponedResponse:
         return self._writes.has_tried_commit and not self._is_kept()
 
     async def settle(self) -> None:
-        """Ends the attempt now. If the request is cancelled, that still finishes."""
+        """Ends the attempt now, even if the request is cancelled. Behind an open transaction, it returns first."""
         self._is_due.set()
-        if not self._is_done.is_set():
+        if not self._is_done.is_set() and (self._is_kept() or not self._writes.may_commit()):
             with shield():
                 await self._is_done.wait()
 

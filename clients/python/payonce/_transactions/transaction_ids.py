@@ -26,6 +26,13 @@ def is_idle(connection: Any) -> bool:
     return False
 
 
+def is_aborted(connection: Any) -> bool:
+    """Reports whether psycopg or psycopg2 knows that a statement has aborted its transaction. It sends nothing."""
+    with suppress(Exception):
+        return bool(connection.connection.driver_connection.info.transaction_status == 3)
+    return False
+
+
 def read_id(connection: Any, assigns: bool) -> int | None:
     """Returns the ID of a SQLAlchemy connection's transaction. Call it where the application uses that connection.
 

@@ -32,6 +32,7 @@ class Sessions(dict[int, ref[Any]]):
 
 request_sessions: ContextVar[Sessions | None] = ContextVar("payonce_sessions", default=None)
 _current: ContextVar["Writes | None"] = ContextVar("payonce_writes", default=None)
+_postponed: set["Writes"] = set()  # for middleware that commits without its context, as in run_in_executor
 is_listening = False
 
 
@@ -80,6 +81,15 @@ class Writes:
 
     def watch_middleware(self, is_on: bool) -> None:
         self._sessions.writes = self if is_on else None
+        (_postponed.add if is_on else _postponed.discard)(self)
+
+    def may_commit(self) -> bool:
+        """Reports whether a transaction with the handler's writes has not ended yet."""
+        return any(
+            not mark.connections or any(connection.in_transaction() for connection in list(mark.connections))
+            for session in self._list_sessions()
+            if (mark := _get_mark(session)) and mark.writes is self
+        )
 
     async def look_for_commit(self) -> None:
         """Updates has_committed, if middleware may have committed without the session."""
@@ -223,7 +233,8 @@ def _remove_connection(mark: _Mark, connection: Any) -> None:
 
 
 def _is_autocommit(connection: Any, cursor: Any) -> bool:
-    driver = getattr(cursor, "connection", None) or connection.connection  # the cursor's is cheaper to get
+    # The cursor's driver is cheaper to get, but pg8000 warns of that.
+    driver = (connection.dialect.driver != "pg8000" and getattr(cursor, "connection", None)) or connection.connection
     return getattr(driver, "autocommit", False) is True
 
 
@@ -262,15 +273,27 @@ def _find_writes() -> Writes | None:
     return sessions.writes if (sessions := request_sessions.get()) else None
 
 
+def _find_postponed(connection: Any) -> Writes | None:
+    """Finds the writes that wait for a connection's commit, for code that runs without a request's context."""
+    if request_sessions.get() is not None:
+        return None
+    return next((writes for writes in list(_postponed) if writes._find_session(connection)), None)
+
+
 def _note_statement(cursor: Any, statement: str, parameters: Any, context: Any) -> None:
-    if context and (writes := _find_writes()):
+    if not context:
+        return
+    writes = _find_writes()
+    if not writes and _postponed and list_effects(statement):
+        writes = _find_postponed(context.root_connection)
+    if writes:
         writes.note_statement(context.root_connection, cursor, statement)
 
 
 def _note_access(connection: Any, access: Access) -> None:
     if access == "application":
         connection._payonce_is_exposed = True
-    if hasattr(connection, "_payonce_session") and (writes := _find_writes()):
+    if hasattr(connection, "_payonce_session") and (writes := _find_writes() or _find_postponed(connection)):
         writes.note_access(connection, access)
 
 
@@ -285,6 +308,8 @@ def _before_commit(session: Any) -> None:
         mark.writes.has_tried_commit = True
         if _has_uncommitted(session, mark):
             mark.writes.on_late_commit()
+        if mark.connections and not mark.writes.is_watching and all(map(transaction_ids.is_aborted, mark.connections)):
+            _clear_mark(session)  # PostgreSQL will roll back, and report no error
 
 
 def _after_commit(session: Any) -> None:
@@ -296,15 +321,16 @@ def _after_commit(session: Any) -> None:
 def _after_rollback(session: Any) -> None:
     if not (mark := _get_mark(session)):
         return
-    if not (undone := session.get_nested_transaction()):
-        if is_flushing(session) and not mark.writes.is_watching:  # a failed flush is no dry run
-            _before_commit(session)
-    elif mark.writes.is_watching:
+    has_failed = is_flushing(session) and not mark.writes.is_watching  # a failed flush is no dry run
+    if undone := session.get_nested_transaction():
         savepoint = mark.savepoint
         while savepoint and savepoint is not undone:
             savepoint = savepoint.parent
         if savepoint:
+            mark.writes.has_tried_commit |= has_failed
             _clear_mark(session)
+    elif has_failed:
+        _before_commit(session)
 
 
 def listen() -> None:
