@@ -143,7 +143,8 @@ func rejectForeignSchemas(ctx context.Context, conn *pgx.Conn) error {
 	if err := execAll(ctx, conn, sql.Before(sql.GuardVersion, "guard", "payments")); err != nil {
 		return err
 	}
-	// Another process may have migrated the database while this one waited for the lock.
+	// Another process may have migrated the database while this one waited for the lock. The first check can miss
+	// that, because an advisory lock does not refresh the session's catalog cache.
 	if have, _, err := Versions(ctx, conn); err != nil || have > 0 {
 		return err
 	}
@@ -160,6 +161,10 @@ func rejectForeignSchemas(ctx context.Context, conn *pgx.Conn) error {
 // unlock to the same session, and the savepoint allows an unlock after an error.
 func openTern(ctx context.Context, conn *pgx.Conn) (tern *migrate.Migrator, err error) {
 	err = pgx.BeginTxFunc(ctx, conn, upgradeOptions, func(tx pgx.Tx) error {
+		// Lock before reading the version table, or this would deadlock with an upgrade that alters that table.
+		if err := execAll(ctx, conn, "SELECT pg_catalog.pg_advisory_xact_lock("+migrationLock+")"); err != nil {
+			return err
+		}
 		if err := rejectForeignSchemas(ctx, conn); err != nil {
 			return err
 		}

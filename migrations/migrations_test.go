@@ -41,6 +41,25 @@ func TestApplyTwiceAndAtOnce(t *testing.T) {
 	require.Equal(t, migrations.Newest, version(t, db.Conn(t)))
 }
 
+// An upgrade may alter the version table. A process that had read that table before it waited would deadlock with it.
+func TestAWaitingUpgradeLocksNoTable(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	first, second := db.Conn(t), db.Conn(t)
+	pgtest.RunScript(t, first, "BEGIN; SELECT pg_advisory_xact_lock(9628173550095224)")
+	done := make(chan error, 1)
+	go func() { done <- migrations.Apply(t.Context(), second) }()
+	for waits := false; !waits; {
+		require.Empty(t, done)
+		require.NoError(t, first.QueryRow(t.Context(), "SELECT pg_backend_pid() = ANY (pg_blocking_pids($1))",
+			second.PgConn().PID()).Scan(&waits))
+	}
+	_, err := first.Exec(t.Context(), "LOCK "+migrations.VersionTable+" NOWAIT")
+	pgtest.RunScript(t, first, "ROLLBACK")
+	require.NoError(t, <-done)
+	require.NoError(t, err)
+}
+
 // The server connects as a member of payonce_app, and must be able to read the schema
 // version.
 func TestTheServersRoleReadsTheVersion(t *testing.T) {
