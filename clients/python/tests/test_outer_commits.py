@@ -255,8 +255,11 @@ class MiddlewareCase(AppTest):
 
         self.app.add_middleware(wrap)
 
-    async def time_out_before(self, write: Step, *steps: Step) -> None:
-        """Ends a request with 504. Only then does a thread of its middleware run the steps, and close the session."""
+    async def time_out_before(self, write: Step, *steps: Step, is_overdue: bool = False) -> None:
+        """Ends a request with 504. Only then does a thread of its middleware run the steps, and close the session.
+
+        With is_overdue, the thread also waits for the guard to give up, and for a retry.
+        """
 
         def end(db: Session) -> None:
             with db, suppress(IntegrityError):
@@ -287,6 +290,9 @@ class MiddlewareCase(AppTest):
             write(request.state.db)
 
         await self.expect("504", writes=0)
+        if is_overdue:
+            await asyncio.to_thread(wait_until, is_settled)
+            await self.post()
         may_end.set()
         await threads[0]
         await asyncio.to_thread(wait_until, is_settled)
@@ -343,6 +349,7 @@ class MiddlewareCase(AppTest):
 
 
 FAULTS = [(rewrite, "200"), (crash, "500"), (replace, "504"), (cancel, "cancelled"), (fail_commit, "500")]
+RECOVERABLE = [{"recovers": True}, {"note": lambda request: {"order": 1}}]
 
 
 class UnchangedTest(MiddlewareCase):
@@ -427,6 +434,14 @@ class UnchangedTest(MiddlewareCase):
                     await self.time_out_before(write, Session.flush, end)
                     await self.expect("201 replay", writes=1)
 
+    async def test_recoverable_route_is_stored_before_the_commit(self) -> None:
+        """Otherwise a retry or a reconciler would repeat the work after a crash, or after a commit that is not seen."""
+        unseen = in_middleware(commit_on_taken_driver, read_on_driver)
+        for options in RECOVERABLE:
+            await self.check([self.insert], [self.await_storing, commit, crash], "500", 1, **options)
+            await self.check([self.insert], [unseen, crash], "500", 1, before=listen_for_driver, **options)
+            await self.check([self.write_elsewhere, spoil], [commit], "500", 1, **options)
+
     async def test_commit_on_the_driver_of_a_listener(self) -> None:
         end, options = commit_on_taken_driver, {"before": listen_for_driver}
         for driver in ("psycopg2", "psycopg"):
@@ -501,7 +516,7 @@ class UnchangedTest(MiddlewareCase):
     async def test_middleware_has_committed(self) -> None:
         for fault, first in FAULTS:
             with self.assertNoLogs("payonce"):
-                await self.check([self.add], [commit, fault], first, 1, recovers=fault is crash)
+                await self.check([self.add], [commit, fault], first, 1)
                 await self.check([self.insert], [commit, self.await_storing, fault], first, 1)
 
     async def test_commit_of_an_audit_row_fails(self) -> None:
@@ -626,9 +641,21 @@ class LostWritesTest(MiddlewareCase):
             await self.expect("500", "409 outcome_unknown", writes=0)
             await self.guard.close()
 
+    async def test_thread_commits_long_after_a_timeout(self) -> None:
+        for write in (self.add, self.insert):
+            for end in (Session.commit, commit_as_text, commit_on_connection, commit_on_driver):
+                with self.subTest(write=write.__name__, end=end.__name__):
+                    with patch("payonce._asgi.postponed.FINISH_TIMEOUT", 0):
+                        await self.time_out_before(write, Session.flush, end, is_overdue=True)
+                    await asyncio.to_thread(wait_until, self.is_stored)
+                    await self.expect("201 replay", writes=1)
+
     async def test_thread_fails_to_commit_after_a_timeout(self) -> None:
         for steps in ([], [spoil, Session.commit]):
             await self.time_out_before(self.insert, *steps)
+            await self.expect("409 outcome_unknown", writes=0)
+            with patch("payonce._asgi.postponed.FINISH_TIMEOUT", 0):
+                await self.time_out_before(self.insert, *steps, is_overdue=True)
             await self.expect("409 outcome_unknown", writes=0)
 
     async def test_session_that_is_left_open_is_given_up(self) -> None:
@@ -766,9 +793,20 @@ class LostWritesTest(MiddlewareCase):
             await self.check_doubt(steps, [fail_commit], "500", before=load)
         await self.check_doubt([change], [fail_commit], "500", before=touch)
 
-    async def test_retry_recovers(self) -> None:
-        self.serve([self.add], [fail_commit], recovers=True)
-        await self.expect("500", "201", "201 replay", writes=1)
+    async def test_recoverable_route_is_warned_of(self) -> None:
+        for options in RECOVERABLE:
+            self.serve([self.add], [commit], **options)
+            await self.expect_one_warning("payonce.join")
+            await self.guard.close()
+
+    async def test_recoverable_route_that_joins_the_session(self) -> None:
+        def spoil_once(db: Session) -> None:
+            if self.runs == 1:
+                spoil(db)
+
+        joined = payonce.join(lambda request: request.state.db)
+        self.serve([self.add, spoil_once], [commit], recovers=True, transaction=joined)
+        await self.expect("500 internal_error", "201", "201 replay", writes=1)
 
     async def test_duplicate_is_refused_until_the_commit(self) -> None:
         async def send_duplicate(db: Session, response: Response) -> Response:

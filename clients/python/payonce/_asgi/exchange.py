@@ -368,7 +368,9 @@ class Exchange:
             return _to_starlette(self._present(other))
 
         watch = self._scope.get("payonce.outermost") if self in self._scope.get("payonce", {}).values() else None
-        can_wait = watch and not (watch.is_over or watch.postponed or written.has_committed)
+        # A crash between the commit and the storing leaves the key in doubt. Recovering it would write the rows twice.
+        is_recoverable = attempt.key and attempt.key.is_recoverable
+        can_wait = watch and not (watch.is_over or watch.postponed or written.has_committed or is_recoverable)
         # If the client has had an error and the writes are gone, a timeout has rolled them back under the handler.
         if not (watch and can_wait and (watch.status >= 400 if watch.status else is_open)):
             written.on_late_commit = warn

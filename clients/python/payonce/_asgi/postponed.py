@@ -17,41 +17,44 @@ _POLL_INTERVAL = 0.02
 class PostponedResponse:
     """Stores a response as soon as the writes commit, or before the client gets a success without that commit.
 
-    If the request ends without either, the writes are lost, and the key is left in doubt.
+    If the request ends without either, the key is left in doubt. Only a later commit of the writes still completes it.
     """
 
     def __init__(self, writes: Writes, status: int, finish: Callable[[bool], Awaitable[Response | None]]) -> None:
         """finish is told whether the writes are lost. It returns a response if that must be sent instead."""
-        self._writes, self._status = writes, status
+        self._writes, self._status, self._finish = writes, status, finish
         self._is_due, self._is_done, self._loop = asyncio.Event(), asyncio.Event(), asyncio.get_running_loop()
-        self._is_confirmed = False
+        self._is_confirmed = self._is_in_doubt = False
         self._other: Response | None = None
         writes.on_commit = self._wake
         writes.watch_middleware(True)
-        spawn(self._store(finish))
+        spawn(self._store())
 
     def _wake(self) -> None:
         if find_loop() is self._loop:
-            return self._is_due.set()
+            return self._note_commit()
         with suppress(RuntimeError):  # the loop has closed
-            self._loop.call_soon_threadsafe(self._is_due.set)
+            self._loop.call_soon_threadsafe(self._note_commit)
 
-    async def _store(self, finish: Callable[[bool], Awaitable[Response | None]]) -> None:
-        try:
-            await self._watch_until_due()
-            if not self._is_kept():
-                await self._writes.look_for_commit()
-            self._other = await finish(not self._is_kept())
-        finally:
-            self._is_done.set()
+    def _note_commit(self) -> None:
+        self._is_due.set()
+        if self._is_in_doubt and self._writes.has_committed:
+            self._is_in_doubt = False
+            spawn(self._store())
 
-    async def _watch_until_due(self) -> None:
+    async def _store(self) -> None:
         try:
             await self._is_due.wait()
             if not self._is_kept():
                 await self._wait_for_transactions()
+                await self._writes.look_for_commit()
+            is_lost = not self._is_kept()
+            self._writes.watch_middleware(is_lost and self._writes.may_commit())
+            self._other = await self._finish(is_lost)
+            self._is_in_doubt = is_lost
+            self._note_commit()  # one may have come while the doubt was recorded
         finally:
-            self._writes.watch_middleware(False)
+            self._is_done.set()
 
     async def _wait_for_transactions(self) -> None:
         """A timeout ends a request, but not the thread in which its middleware commits."""

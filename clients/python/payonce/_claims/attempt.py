@@ -257,7 +257,7 @@ class Attempt:
             return build_problem("unconfirmed")
         finally:
             await key.held.release()
-        if row[0] == "abandoned" or (row[0] == "failed" and (key.note or self._options.recovers)):
+        if row[0] == "abandoned" or (row[0] == "failed" and key.is_recoverable):
             key.report_doubt("its attempt ended without a final response")
         is_overtaken = row[0] == "replay" and self.transaction and state == "ended"
         if is_overtaken and (self.claim._lost or _is_success(response, result)):

@@ -73,6 +73,8 @@ class Key:
         self.may_lock = not (options.recovers or options.durable_claim or request.note)
         self.recovered, self.downstream_key = False, ""
         self.first_attempt_at, self.was_in_doubt, self.note = 0.0, False, request.note
+        self.is_recoverable = bool(options.recovers or request.note)
+        """True if a retry or a reconciler takes the work up again when the key is in doubt."""
         self.scope, self.name, self.token = scope, name, os.urandom(16)
         self.request, self.previous_hash = (request.target, request.hashes[0]), request.hashes[1]
         self._may_be_repeated = request.may_repeat_key

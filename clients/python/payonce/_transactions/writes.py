@@ -32,7 +32,7 @@ class Sessions(dict[int, ref[Any]]):
 
 request_sessions: ContextVar[Sessions | None] = ContextVar("payonce_sessions", default=None)
 _current: ContextVar["Writes | None"] = ContextVar("payonce_writes", default=None)
-_postponed: set["Writes"] = set()  # for middleware that commits without its context, as in run_in_executor
+_postponed: set[ref["Writes"]] = set()  # for middleware that commits without its context, as in run_in_executor
 is_listening = False
 
 
@@ -81,7 +81,7 @@ class Writes:
 
     def watch_middleware(self, is_on: bool) -> None:
         self._sessions.writes = self if is_on else None
-        (_postponed.add if is_on else _postponed.discard)(self)
+        (_postponed.add if is_on else _postponed.discard)(ref(self, _postponed.discard))
 
     def may_commit(self) -> bool:
         """Reports whether a transaction with the handler's writes has not ended yet."""
@@ -277,7 +277,8 @@ def _find_postponed(connection: Any) -> Writes | None:
     """Finds the writes that wait for a connection's commit, for code that runs without a request's context."""
     if request_sessions.get() is not None:
         return None
-    return next((writes for writes in list(_postponed) if writes._find_session(connection)), None)
+    watched = (weak() for weak in list(_postponed))
+    return next((writes for writes in watched if writes and writes._find_session(connection)), None)
 
 
 def _note_statement(cursor: Any, statement: str, parameters: Any, context: Any) -> None:
