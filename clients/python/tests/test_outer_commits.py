@@ -1,6 +1,7 @@
 """What a retry gets when middleware owns the SQLAlchemy session, and the route has no transaction option."""
 
 import asyncio
+import gc
 import inspect
 import random
 import threading
@@ -297,6 +298,32 @@ class MiddlewareCase(AppTest):
         await threads[0]
         await asyncio.to_thread(wait_until, is_settled)
 
+    async def time_out_during(self, first: list[Step], end: Step, later: list[Step], **options: Any) -> None:
+        """Middleware ends the first request's session between the handler's steps, and sends 504 after the handler."""
+        await self.guard.close()
+        self.start()
+        self.runs, is_stalled, has_ended = 0, threading.Event(), threading.Event()
+
+        @self.app.middleware("http")
+        async def hold_session(request: Request, call_next: Any) -> Response:
+            with Session(self.engine) as request.state.db:
+                if is_stalled.is_set():
+                    return await commit(request.state.db, await call_next(request))
+                call = asyncio.create_task(call_next(request))
+                await asyncio.to_thread(is_stalled.wait)
+                end(request.state.db)
+                has_ended.set()
+                await call
+            return Response(status_code=504)
+
+        @self.route(**options)
+        def order(request: Request) -> None:
+            self.runs += 1
+            for step in (*first, lambda _: (is_stalled.set(), has_ended.wait()), *later):
+                step(request.state.db)
+
+        await self.expect("504")
+
     async def post_first(self) -> str:
         try:
             return await asyncio.create_task(self.post())
@@ -349,6 +376,7 @@ class MiddlewareCase(AppTest):
 
 
 FAULTS = [(rewrite, "200"), (crash, "500"), (replace, "504"), (cancel, "cancelled"), (fail_commit, "500")]
+JOINED = payonce.join(lambda request: request.state.db)
 RECOVERABLE = [{"recovers": True}, {"note": lambda request: {"order": 1}}]
 
 
@@ -433,6 +461,33 @@ class UnchangedTest(MiddlewareCase):
                 with self.subTest(write=write.__name__, end=end.__name__), self.assertNoLogs("payonce"):
                     await self.time_out_before(write, Session.flush, end)
                     await self.expect("201 replay", writes=1)
+
+    async def test_timeout_under_the_handler_undoes_no_write(self) -> None:
+        for first, later in (
+            ([select], [self.insert, Session.commit]), ([self.insert, Session.commit, select], []),
+            ([self.insert, Session.rollback, self.write_elsewhere], []),
+        ):
+            for end in (Session.close, Session.rollback):
+                for options in ({}, {"transaction": JOINED}):
+                    with self.subTest(first=[step.__name__ for step in first], end=end.__name__, options=options):
+                        await self.time_out_during(first, end, later, **options)
+                        await self.expect("201 replay", writes=1)
+
+    async def test_leaked_session_returns_its_connection(self) -> None:
+        @self.app.middleware("http")
+        async def leak_session(request: Request, call_next: Any) -> Response:
+            request.state.db = Session(self.engine)
+            await call_next(request)
+            return Response(status_code=500)
+
+        @self.route()
+        async def order(request: Request) -> None:
+            self.insert(request.state.db)
+
+        await self.expect("500")
+        await asyncio.sleep(0)
+        gc.collect()
+        self.assertEqual(self.engine.pool.checkedout(), 0)
 
     async def test_recoverable_route_is_stored_before_the_commit(self) -> None:
         """Otherwise a retry or a reconciler would repeat the work after a crash, or after a commit that is not seen."""
@@ -804,8 +859,7 @@ class LostWritesTest(MiddlewareCase):
             if self.runs == 1:
                 spoil(db)
 
-        joined = payonce.join(lambda request: request.state.db)
-        self.serve([self.add, spoil_once], [commit], recovers=True, transaction=joined)
+        self.serve([self.add, spoil_once], [commit], recovers=True, transaction=JOINED)
         await self.expect("500 internal_error", "201", "201 replay", writes=1)
 
     async def test_duplicate_is_refused_until_the_commit(self) -> None:
@@ -847,6 +901,21 @@ class LostWritesTest(MiddlewareCase):
 
         plain, self.app = self.app, app
         await self.expect("504", "409 outcome_unknown", writes=0)
+
+    async def test_timeout_undoes_writes_under_the_handler(self) -> None:
+        def change(db: Session) -> None:
+            db.get(Write, row).key = self.key
+
+        for end in (Session.close, Session.rollback):
+            for write in (self.add, self.insert, change):
+                for later in ([], [self.insert]):
+                    [row] = admin.execute("INSERT INTO writes DEFAULT VALUES RETURNING id").fetchone()
+                    with self.subTest(write=write.__name__, end=end.__name__, later=len(later)):
+                        for options in ({}, {"transaction": JOINED}):
+                            await self.time_out_during([write], end, later, **options)
+                            await self.expect("409 outcome_unknown", writes=0)
+                        await self.time_out_during([write], end, later, transaction=JOINED, recovers=True)
+                        await self.expect("201", "201 replay", writes=1 + len(later))
 
     async def test_storing_fails_after_the_commit(self) -> None:
         self.serve([self.add], [commit])

@@ -8,6 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 from urllib.parse import quote
+from weakref import ref
 
 import anyio
 from starlette.requests import Request
@@ -112,7 +113,7 @@ class Exchange:
         request.scope["idempotency_claim"] = attempt.claim
         sessions = writes.request_sessions.get()
         if attempt.key and not transaction and writes.is_listening and sessions is not None:
-            self._writes = writes.Writes(sessions)
+            self._writes = writes.Writes(sessions, attempt)
         if is_held:  # extensions such as pathsend would bypass the stored body
             extensions = request.scope.get("extensions") or {}
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
@@ -353,6 +354,7 @@ class Exchange:
         if is_settled or attempt.raised or response.status >= 400:
             return False
         endpoint, advice = self._scope.get("endpoint"), self.advice
+        get_exchange = ref(self)  # its scope would keep a session that the application leaves to the garbage collector
 
         def warn() -> None:
             attempt.warn_about_late_commit(advice, name_handler(endpoint) if endpoint else "")
@@ -361,18 +363,15 @@ class Exchange:
             written.on_late_commit = bool if is_lost else warn
             if written.has_tried_commit and not (is_lost or written.has_committed):
                 warn()  # the commit has failed, but the client gets a success
-            if not (other := await attempt.finish(response, is_lost)):
-                return None
-            if self.tasks:
-                self.tasks.discard()
-            return _to_starlette(self._present(other))
+            other, exchange = await attempt.finish(response, is_lost), get_exchange()
+            return exchange._replace_response(other) if other and exchange else None
 
         watch = self._scope.get("payonce.outermost") if self in self._scope.get("payonce", {}).values() else None
         # A crash between the commit and the storing leaves the key in doubt. Recovering it would write the rows twice.
         is_recoverable = attempt.key and attempt.key.is_recoverable
         can_wait = watch and not (watch.is_over or watch.postponed or written.has_committed or is_recoverable)
-        # If the client has had an error and the writes are gone, a timeout has rolled them back under the handler.
-        if not (watch and can_wait and (watch.status >= 400 if watch.status else is_open)):
+        # A timeout may have rolled the writes back under the handler. The client then gets an error, or has had one.
+        if not (watch and can_wait and (watch.status >= 400 if watch.status else is_open or written.was_undone)):
             written.on_late_commit = warn
             return False
         self.attempt, self._held = None, []
@@ -380,15 +379,18 @@ class Exchange:
         self._postponed = watch.postponed = PostponedResponse(written, response.status, finish)
         return True
 
+    def _replace_response(self, other: http.Response) -> Response:
+        if self.tasks:
+            self.tasks.discard()
+        return _to_starlette(self._present(other))
+
     async def _respond(self, send: Send) -> None:
         start, body = self._held[0], b"".join([part.get("body", b"") for part in self._held])
         start["headers"] = list(start.get("headers", ()))
         response = http.Response(int(start["status"]), _decode_headers(start["headers"]), body)
         is_postponed = self.attempt and self._writes and self._postpone(self.attempt, self._writes, response)
         if not is_postponed and (other := await self._finish(response)):
-            if self.tasks:
-                self.tasks.discard()
-            await _to_starlette(self._present(other))(self._scope, self._receive, send)
+            await self._replace_response(other)(self._scope, self._receive, send)
         else:
             self._has_sent_response = True
             await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})

@@ -45,7 +45,7 @@ class Transaction(ABC):
     SQL error, which turns the COMMIT into a rollback.
     """
     was_bypassed = False
-    """True if the handler ended the transaction directly on the driver, and so may have committed it."""
+    """True if the transaction ended without the guard, as on the driver, so that a failure leaves the key in doubt."""
     commit_here: Commit | None = None
     """An optional function that runs one SQL call on the application's connection and commits it. Use it after this transaction ends.
 

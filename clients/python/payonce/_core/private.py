@@ -6,7 +6,7 @@ Each function explains why the public API is not enough. A member that the guard
 import inspect
 import sys
 from collections.abc import Callable, Iterator
-from functools import cache
+from functools import cache, wraps
 from importlib import import_module
 from types import SimpleNamespace
 from typing import Any, Literal, NamedTuple
@@ -160,6 +160,18 @@ def watch_driver_access(connection_class: Any, note: Callable[[Any, Access], Non
 
     connection_class.connection = property(get, plain.fset, plain.fdel, plain.__doc__)
     return True
+
+
+def watch_close(session_class: Any, note: Callable[[Any], None]) -> None:
+    """Calls note before a SQLAlchemy session is closed. Its events come only after it has forgotten unflushed changes."""
+    close_plain = session_class.close
+
+    @wraps(close_plain)
+    def close(session: Any) -> None:
+        note(session)
+        close_plain(session)
+
+    session_class.close = close
 
 
 def wrap_checkout(transaction: Any, wrapper: Callable[[Callable[[], Any]], Any] | None) -> None:

@@ -1,7 +1,7 @@
 """Joins the SQLAlchemy session that the application already has for the request."""
 
 from collections.abc import Callable
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
 
@@ -9,6 +9,7 @@ from sqlalchemy import event, exc
 from sqlalchemy.engine import Connection
 from sqlalchemy.orm import Session
 
+from .._claims.attempt import enclosing
 from .._claims.claim import Claim
 from .._claims.key import Key
 from .._claims.lock import lock_inside
@@ -28,6 +29,7 @@ from .checkout import Checkout
 from .commits import CommitWatch
 from .events import Watcher, has_snapshot, watch
 from .schema import claim_beside, describe_translation, read_surroundings
+from .sql_text import list_effects
 
 
 class SessionTransaction(Transaction, Watcher):
@@ -52,6 +54,7 @@ class SessionTransaction(Transaction, Watcher):
         self._unconnected: list[Any] = []  # the transactions whose checkout would be the handler's first
         self._is_connected = self._may_commit = self._must_close = self._has_left = False
         self._is_used = self._is_nested = self._has_begun = self._has_late_statement = self._is_committed = False
+        self._has_written = self._was_undone = False
 
     async def _run(self, work: Callable[[], T]) -> T:
         return await run_sync(self._is_async, work)
@@ -146,7 +149,7 @@ class SessionTransaction(Transaction, Watcher):
         This does not roll back. The decorator must do that, as it would without the guard.
         """
         self._stop_postponing()
-        self._has_left = self._must_close = self._checkout.is_cancelled = False
+        self._has_left = self._must_close = self._was_undone = self._checkout.is_cancelled = False
 
     def _list_pending(self) -> set[int]:
         session = self._session
@@ -175,6 +178,7 @@ class SessionTransaction(Transaction, Watcher):
     def note_statement(self, connection: Any, statement: str) -> None:
         self._is_used |= not self._has_left
         self._has_late_statement = True
+        self._has_written = self._has_written or "write" in list_effects(statement)
         self._check_driver(connection)
         refuse_transaction_end(statement)
 
@@ -190,6 +194,12 @@ class SessionTransaction(Transaction, Watcher):
         if is_commit and not self._may_commit and connection.dialect.name == "postgresql":
             connection.exec_driver_sql(SEAL)
         self._open.pop(connection, None)
+
+    def note_undoing(self, session: Any) -> None:
+        """Notices middleware that closes or rolls back the session under a running handler, as a timeout does."""
+        if self._claim._hold and not (self._has_left or enclosing.get()):
+            with suppress(RuntimeError):  # the handler's thread is changing the session
+                self._was_undone |= self._has_written or bool(self._list_pending() - self._pending_before)
 
     def _check_driver(self, connection: Any) -> None:
         if commits := self._open.get(connection):
@@ -209,7 +219,7 @@ class SessionTransaction(Transaction, Watcher):
 
     def _forget_commit(self, transaction: Any) -> None:
         if not transaction.parent:
-            self._is_connected = self._may_commit = self._is_committed = False
+            self._is_connected = self._may_commit = self._is_committed = self._has_written = False
 
     def watch(self, is_task_cancelled: Callable[[], bool]) -> None:
         self._checkout.is_task_cancelled = is_task_cancelled
@@ -242,7 +252,7 @@ class SessionTransaction(Transaction, Watcher):
 
     async def commit(self, close: Call | None) -> Ending:
         self._stop_postponing()
-        if not (self._final or self._is_nested or self._session.in_transaction() or self._list_pending()):
+        if not (self._final or self._was_undone or self._is_nested or self._session.in_transaction() or self._list_pending()):
             self._detach()
             return Ending.NEEDLESS
         return await self._run(lambda: self._commit(close))
@@ -250,6 +260,9 @@ class SessionTransaction(Transaction, Watcher):
     def _commit(self, close: Call | None) -> Ending:
         session = self._session
         try:
+            if self._was_undone:
+                self.was_bypassed = True  # a handler that was this slow has often called a provider
+                return Ending.FAILED
             if self._final and self._final is not session.get_transaction():
                 return Ending.FAILED  # a dependency has rolled the handler's work back
             session.flush()

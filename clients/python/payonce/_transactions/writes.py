@@ -14,8 +14,9 @@ from dataclasses import dataclass
 from typing import Any
 from weakref import ref
 
+from .._claims.attempt import Attempt
 from .._core.errors import SetupError
-from .._core.private import Access, get_session_connections, is_flushing, require_members, watch_driver_access
+from .._core.private import Access, get_session_connections, is_flushing, require_members, watch_close, watch_driver_access
 from . import transaction_ids
 from .sql_text import list_effects
 
@@ -52,13 +53,15 @@ class Writes:
 
     has_written = has_committed = has_tried_commit = False
     """has_committed is also true after a write whose fate cannot be seen, as outside a session's transaction."""
+    was_undone = False
+    """True if middleware has closed or rolled back a session with such writes while the handler was running."""
     on_commit: Callable[[], object] = bool
     """Called, in any thread, when a session has committed writes of the handler."""
     on_late_commit: Callable[[], object] = bool
     """Called, in any thread, before the code around the handler commits such writes."""
 
-    def __init__(self, sessions: Sessions) -> None:
-        self._sessions, self.is_watching, sessions.writes = sessions, True, self
+    def __init__(self, sessions: Sessions, attempt: Attempt) -> None:
+        self._sessions, self._attempt, self.is_watching, sessions.writes = sessions, attempt, True, self
         self._earlier: dict[tuple[int, object], object] = {}  # holds each object, so that its ID is not reused
         self._bypassed: list[tuple[Any, int]] = []  # the engine and ID of each transaction to ask about
         self._open: set[ref[Any]] = set()  # the connections with writes whose transaction has no known ID or end
@@ -97,6 +100,10 @@ class Writes:
         for engine, transaction_id in self._bypassed:
             if not self.has_committed and await transaction_ids.has_committed(engine, transaction_id):
                 self.has_committed = True
+
+    def note_undoing(self, session: Any) -> None:
+        if not (self._attempt.has_left_handler or _current.get() is self) and self._mark(session, needs_changes=True):
+            self.was_undone = True
 
     def note_statement(self, connection: Any, cursor: Any, statement: str) -> None:
         """Runs before a statement is sent."""
@@ -319,7 +326,14 @@ def _after_commit(session: Any) -> None:
         mark.writes.on_commit()
 
 
+def _note_undoing(session: Any) -> None:
+    """Runs before a session is closed, and before a rollback discards its changes."""
+    if (sessions := request_sessions.get()) is not None and (watcher := vars(session).get("_payonce", sessions.writes)):
+        watcher.note_undoing(session)
+
+
 def _after_rollback(session: Any) -> None:
+    _note_undoing(session)
     if not (mark := _get_mark(session)):
         return
     has_failed = is_flushing(session) and not mark.writes.is_watching  # a failed flush is no dry run
@@ -354,4 +368,5 @@ def listen() -> None:
             event.listen(orm.Session, "before_commit", _before_commit, insert=True)  # the next listener may raise
             event.listen(orm.Session, "after_commit", _after_commit, insert=True)
             event.listen(orm.Session, "after_rollback", _after_rollback, insert=True)
+            watch_close(orm.Session, _note_undoing)
             is_listening = True
