@@ -7,12 +7,12 @@ import random
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import Any
+from typing import Annotated, Any
 from unittest.mock import AsyncMock, patch
 
 import payonce
 import psycopg2.extensions
-from fastapi import BackgroundTasks, FastAPI, Request, Response
+from fastapi import BackgroundTasks, Depends, FastAPI, Request, Response
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.responses import StreamingResponse
 from payonce._claims.key import Key
@@ -298,7 +298,7 @@ class MiddlewareCase(AppTest):
         await threads[0]
         await asyncio.to_thread(wait_until, is_settled)
 
-    async def time_out_during(self, first: list[Step], end: Step, later: list[Step], **options: Any) -> None:
+    async def time_out_during(self, first: list[Step], end: str, later: list[Step], **options: Any) -> None:
         """Middleware ends the first request's session between the handler's steps, and sends 504 after the handler."""
         await self.guard.close()
         self.start()
@@ -311,7 +311,7 @@ class MiddlewareCase(AppTest):
                     return await commit(request.state.db, await call_next(request))
                 call = asyncio.create_task(call_next(request))
                 await asyncio.to_thread(is_stalled.wait)
-                end(request.state.db)
+                getattr(request.state.db, end)()
                 has_ended.set()
                 await call
             return Response(status_code=504)
@@ -463,15 +463,63 @@ class UnchangedTest(MiddlewareCase):
                     await self.expect("201 replay", writes=1)
 
     async def test_timeout_under_the_handler_undoes_no_write(self) -> None:
+        def assign_same_value(db: Session) -> None:
+            self.row = db.query(Write).first()
+            self.row.key = self.row.key
+
         for first, later in (
             ([select], [self.insert, Session.commit]), ([self.insert, Session.commit, select], []),
             ([self.insert, Session.rollback, self.write_elsewhere], []),
+            ([fail_in_savepoint, assign_same_value], [self.write_elsewhere]),
         ):
-            for end in (Session.close, Session.rollback):
+            for end in ("close", "rollback"):
                 for options in ({}, {"transaction": JOINED}):
-                    with self.subTest(first=[step.__name__ for step in first], end=end.__name__, options=options):
+                    with self.subTest(first=[step.__name__ for step in first], end=end, options=options):
                         await self.time_out_during(first, end, later, **options)
                         await self.expect("201 replay", writes=1)
+
+    async def test_worker_of_a_dependency_rolls_back(self) -> None:
+        async def start_worker(request: Request) -> Any:
+            async def roll_back() -> None:
+                await is_asked.wait()
+                request.state.db.rollback()
+
+            return asyncio.create_task(roll_back())
+
+        is_asked = asyncio.Event()
+        self.add_session(self.app, [commit])
+
+        @self.route(transaction=JOINED)
+        async def order(request: Request, worker: Annotated[Any, Depends(start_worker)]) -> None:
+            self.insert(request.state.db)
+            is_asked.set()
+            await worker
+            self.insert(request.state.db)
+
+        await self.expect("201", "201 replay", writes=1)
+
+    async def test_middleware_loses_its_own_log_while_the_handler_runs(self) -> None:
+        is_running, has_logged = asyncio.Event(), asyncio.Event()
+
+        @self.app.middleware("http")
+        async def log_beside(request: Request, call_next: Any) -> Response:
+            if has_logged.is_set():
+                return await call_next(request)
+            call = asyncio.create_task(call_next(request))
+            await is_running.wait()
+            with suppress(IntegrityError), Session(self.engine) as own, own.begin():
+                add_duplicate(own)
+            has_logged.set()
+            await call
+            return Response(status_code=502)
+
+        @self.route()
+        async def order() -> None:
+            is_running.set()
+            await has_logged.wait()
+
+        with self.assertNoLogs("payonce"):
+            await self.expect("502", "201 replay")
 
     async def test_leaked_session_returns_its_connection(self) -> None:
         @self.app.middleware("http")
@@ -906,16 +954,27 @@ class LostWritesTest(MiddlewareCase):
         def change(db: Session) -> None:
             db.get(Write, row).key = self.key
 
-        for end in (Session.close, Session.rollback):
-            for write in (self.add, self.insert, change):
+        def insert_in_savepoint(db: Session) -> None:
+            with db.begin_nested():
+                self.insert(db)
+
+        for end in ("close", "rollback", "invalidate"):
+            for write in (self.add, self.insert, change, insert_in_savepoint):
                 for later in ([], [self.insert]):
                     [row] = admin.execute("INSERT INTO writes DEFAULT VALUES RETURNING id").fetchone()
-                    with self.subTest(write=write.__name__, end=end.__name__, later=len(later)):
+                    with self.subTest(write=write.__name__, end=end, later=len(later)):
                         for options in ({}, {"transaction": JOINED}):
                             await self.time_out_during([write], end, later, **options)
                             await self.expect("409 outcome_unknown", writes=0)
                         await self.time_out_during([write], end, later, transaction=JOINED, recovers=True)
                         await self.expect("201", "201 replay", writes=1 + len(later))
+
+    async def test_timeout_that_undoes_only_some_writes_is_warned_of(self) -> None:
+        for first, later in (([self.insert, Session.commit, self.add], []), ([self.add], [self.insert, Session.commit])):
+            with self.assertLogs("payonce", "WARNING") as logs:
+                await self.time_out_during(first, "close", later)
+            self.assertIn("may report lost rows", logs.output[0])
+            await self.expect("201 replay", writes=1)
 
     async def test_storing_fails_after_the_commit(self) -> None:
         self.serve([self.add], [commit])

@@ -113,7 +113,7 @@ class Exchange:
         request.scope["idempotency_claim"] = attempt.claim
         sessions = writes.request_sessions.get()
         if attempt.key and not transaction and writes.is_listening and sessions is not None:
-            self._writes = writes.Writes(sessions, attempt)
+            self._writes = writes.Writes(sessions)
         if is_held:  # extensions such as pathsend would bypass the stored body
             extensions = request.scope.get("extensions") or {}
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
@@ -257,7 +257,7 @@ class Exchange:
             else:
                 await self._send(message)
 
-        is_watched = False
+        is_watched, token = False, writes.is_in_route.set(True)
         try:
             if gate:
                 await self.receive_body(self._limit)  # read the body first, so that a slow client does not hold the semaphore
@@ -274,6 +274,7 @@ class Exchange:
             is_watched = await self._pass_error_on()
             raise
         finally:
+            writes.is_in_route.reset(token)
             if not is_watched:
                 self._has_given_up = True
                 if self.attempt:
@@ -350,7 +351,7 @@ class Exchange:
     def _postpone(self, attempt: Attempt, written: writes.Writes, response: http.Response) -> bool:
         """Takes over the attempt if middleware has yet to commit all of the handler's writes."""
         is_open = written.leave_handler()
-        is_settled = not written.has_written or (written.has_committed and not is_open)
+        is_settled = not written.has_written or (written.has_committed and not (is_open or written.was_undone))
         if is_settled or attempt.raised or response.status >= 400:
             return False
         endpoint, advice = self._scope.get("endpoint"), self.advice
@@ -373,6 +374,8 @@ class Exchange:
         # A timeout may have rolled the writes back under the handler. The client then gets an error, or has had one.
         if not (watch and can_wait and (watch.status >= 400 if watch.status else is_open or written.was_undone)):
             written.on_late_commit = warn
+            if written.was_undone:
+                warn()
             return False
         self.attempt, self._held = None, []
         written.on_late_commit = lambda: warn() if written.has_committed else None  # for a second session

@@ -43,7 +43,7 @@ class Attempt:
         self.transaction = transaction
         self.key: Key | None = None
         """None until the key is claimed."""
-        self.raised = self.is_open = self.has_left_handler = False
+        self.raised = self.is_open = False
         self.omits_body = False
         """If true, the key is completed without storing the body, as for a response over the size limit."""
         self._options, self._handler_name, self._accept_encoding = options, handler_name, ""
@@ -122,11 +122,10 @@ class Attempt:
             is_open, self.is_open = self.is_open, False
             await self.run(self.transaction.resume(self.claim, is_open))
             self.is_open = True
-        self.raised = self.has_left_handler = self.claim.released = False
+        self.raised = self.claim.released = False
 
     def leave_handler(self, raised: BaseException | bool) -> None:
         self.raised |= bool(raised)
-        self.has_left_handler = True
         if self.transaction and self.is_open:
             self.transaction.leave(raised)
 

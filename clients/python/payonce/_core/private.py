@@ -164,14 +164,17 @@ def watch_driver_access(connection_class: Any, note: Callable[[Any, Access], Non
 
 def watch_close(session_class: Any, note: Callable[[Any], None]) -> None:
     """Calls note before a SQLAlchemy session is closed. Its events come only after it has forgotten unflushed changes."""
-    close_plain = session_class.close
 
-    @wraps(close_plain)
-    def close(session: Any) -> None:
-        note(session)
-        close_plain(session)
+    def wrap(close_plain: Callable[[Any], None]) -> Callable[[Any], None]:
+        @wraps(close_plain)
+        def close(session: Any) -> None:
+            note(session)
+            close_plain(session)
 
-    session_class.close = close
+        return close
+
+    for name in {"close", "invalidate", "reset"} & vars(session_class).keys():
+        setattr(session_class, name, wrap(getattr(session_class, name)))
 
 
 def wrap_checkout(transaction: Any, wrapper: Callable[[Callable[[], Any]], Any] | None) -> None:

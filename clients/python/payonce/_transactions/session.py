@@ -1,7 +1,7 @@
 """Joins the SQLAlchemy session that the application already has for the request."""
 
 from collections.abc import Callable
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 from functools import partial
 from typing import Any
 
@@ -54,7 +54,8 @@ class SessionTransaction(Transaction, Watcher):
         self._unconnected: list[Any] = []  # the transactions whose checkout would be the handler's first
         self._is_connected = self._may_commit = self._must_close = self._has_left = False
         self._is_used = self._is_nested = self._has_begun = self._has_late_statement = self._is_committed = False
-        self._has_written = self._was_undone = False
+        self._first_write: Any = None  # the transaction or savepoint of the first write that is uncommitted
+        self._was_undone = False
 
     async def _run(self, work: Callable[[], T]) -> T:
         return await run_sync(self._is_async, work)
@@ -178,7 +179,8 @@ class SessionTransaction(Transaction, Watcher):
     def note_statement(self, connection: Any, statement: str) -> None:
         self._is_used |= not self._has_left
         self._has_late_statement = True
-        self._has_written = self._has_written or "write" in list_effects(statement)
+        if not self._first_write and "write" in list_effects(statement):
+            self._first_write = self._session.get_nested_transaction() or self._session.get_transaction()
         self._check_driver(connection)
         refuse_transaction_end(statement)
 
@@ -198,8 +200,12 @@ class SessionTransaction(Transaction, Watcher):
     def note_undoing(self, session: Any) -> None:
         """Notices middleware that closes or rolls back the session under a running handler, as a timeout does."""
         if self._claim._hold and not (self._has_left or enclosing.get()):
-            with suppress(RuntimeError):  # the handler's thread is changing the session
-                self._was_undone |= self._has_written or bool(self._list_pending() - self._pending_before)
+            changed = {identity for identity, _ in writes.find_changes(session)} - self._pending_before
+            self._was_undone |= bool(self._first_write or changed)
+
+    def _forget_write(self, undone: Any) -> None:
+        if undone is self._first_write:
+            self._first_write = None
 
     def _check_driver(self, connection: Any) -> None:
         if commits := self._open.get(connection):
@@ -219,7 +225,8 @@ class SessionTransaction(Transaction, Watcher):
 
     def _forget_commit(self, transaction: Any) -> None:
         if not transaction.parent:
-            self._is_connected = self._may_commit = self._is_committed = self._has_written = False
+            self._is_connected = self._may_commit = self._is_committed = False
+            self._first_write = None
 
     def watch(self, is_task_cancelled: Callable[[], bool]) -> None:
         self._checkout.is_task_cancelled = is_task_cancelled
@@ -364,4 +371,5 @@ _forward_event("after_transaction_create", SessionTransaction._note_transaction)
 _forward_event("after_begin", SessionTransaction._note_connection)
 _forward_event("before_commit", SessionTransaction._record_commit)
 _forward_event("after_commit", SessionTransaction._note_commit)
+_forward_event("after_soft_rollback", SessionTransaction._forget_write)
 _forward_event("after_transaction_end", SessionTransaction._forget_commit)

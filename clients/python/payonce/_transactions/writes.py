@@ -14,7 +14,6 @@ from dataclasses import dataclass
 from typing import Any
 from weakref import ref
 
-from .._claims.attempt import Attempt
 from .._core.errors import SetupError
 from .._core.private import Access, get_session_connections, is_flushing, require_members, watch_close, watch_driver_access
 from . import transaction_ids
@@ -32,6 +31,8 @@ class Sessions(dict[int, ref[Any]]):
 
 
 request_sessions: ContextVar[Sessions | None] = ContextVar("payonce_sessions", default=None)
+is_in_route = ContextVar("payonce_in_route", default=False)
+"""False in middleware. True in dependencies, in the handler, and in the tasks and threads that they start."""
 _current: ContextVar["Writes | None"] = ContextVar("payonce_writes", default=None)
 _postponed: set[ref["Writes"]] = set()  # for middleware that commits without its context, as in run_in_executor
 is_listening = False
@@ -60,14 +61,14 @@ class Writes:
     on_late_commit: Callable[[], object] = bool
     """Called, in any thread, before the code around the handler commits such writes."""
 
-    def __init__(self, sessions: Sessions, attempt: Attempt) -> None:
-        self._sessions, self._attempt, self.is_watching, sessions.writes = sessions, attempt, True, self
+    def __init__(self, sessions: Sessions) -> None:
+        self._sessions, self.is_watching, sessions.writes = sessions, True, self
         self._earlier: dict[tuple[int, object], object] = {}  # holds each object, so that its ID is not reused
         self._bypassed: list[tuple[Any, int]] = []  # the engine and ID of each transaction to ask about
         self._open: set[ref[Any]] = set()  # the connections with writes whose transaction has no known ID or end
         for session in self._list_sessions():
             if session.get_transaction():
-                self._earlier |= _find_changes(session)
+                self._earlier |= find_changes(session)
         _current.set(self)
 
     def leave_handler(self) -> bool:
@@ -102,7 +103,7 @@ class Writes:
                 self.has_committed = True
 
     def note_undoing(self, session: Any) -> None:
-        if not (self._attempt.has_left_handler or _current.get() is self) and self._mark(session, needs_changes=True):
+        if self.is_watching and id(session) in self._sessions and self._mark(session, needs_changes=True):
             self.was_undone = True
 
     def note_statement(self, connection: Any, cursor: Any, statement: str) -> None:
@@ -209,7 +210,7 @@ class Writes:
 
     def _has_changes(self, session: Any) -> bool:
         """Reports whether the session has unflushed changes from after the claim."""
-        return bool((not self._earlier and session.new) or _find_changes(session).keys() - self._earlier.keys())
+        return bool((not self._earlier and session.new) or find_changes(session).keys() - self._earlier.keys())
 
     def _mark(self, session: Any, needs_changes: bool) -> _Mark | None:
         """Marks a session's transaction as having the handler's writes. Returns None if it has none."""
@@ -253,12 +254,12 @@ def _is_exposed(connection: Any) -> bool:
 def _has_uncommitted(session: Any, mark: _Mark) -> bool:
     """Reports whether a marked session is known to have writes that no commit on the driver has saved."""
     return not mark.connections or any(
-        not _is_exposed(connection) or _find_changes(session) or transaction_ids.read_id(connection, assigns=False)
+        not _is_exposed(connection) or find_changes(session) or transaction_ids.read_id(connection, assigns=False)
         for connection in mark.connections
     )
 
 
-def _find_changes(session: Any) -> dict[tuple[int, object], object]:
+def find_changes(session: Any) -> dict[tuple[int, object], object]:
     """Returns a session's unflushed objects, under keys that change when another attribute is modified."""
     changes: dict[tuple[int, object], object] = {}
     with suppress(RuntimeError):  # another thread is using the session
@@ -270,7 +271,9 @@ def _find_changes(session: Any) -> dict[tuple[int, object], object]:
 
 
 def _note_session(session: Any, transaction: Any) -> None:
-    if (sessions := request_sessions.get()) is not None:
+    if (sessions := request_sessions.get()) is None:
+        return
+    if not (sessions.writes and sessions.writes.is_watching) or is_in_route.get():  # else it is middleware's own
         sessions[id(session)] = ref(session)
 
 
@@ -327,8 +330,10 @@ def _after_commit(session: Any) -> None:
 
 
 def _note_undoing(session: Any) -> None:
-    """Runs before a session is closed, and before a rollback discards its changes."""
-    if (sessions := request_sessions.get()) is not None and (watcher := vars(session).get("_payonce", sessions.writes)):
+    """Runs before a session is closed, and before a rollback discards its changes. It reports only middleware."""
+    if is_in_route.get() or (sessions := request_sessions.get()) is None:
+        return
+    if watcher := vars(session).get("_payonce", sessions.writes):
         watcher.note_undoing(session)
 
 
