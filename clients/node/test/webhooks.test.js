@@ -4,7 +4,7 @@
 const assert = require('node:assert/strict')
 const { generateKeyPairSync, sign, verify } = require('node:crypto')
 const { readFileSync } = require('node:fs')
-const { after, before, test } = require('node:test')
+const { after, test } = require('node:test')
 const createKnex = require('knex')
 const { once } = require('..')
 const { admin, createKey, passTime } = require('./support')
@@ -31,11 +31,12 @@ async function receive (body) {
   return 'success'
 }
 
-before(() => admin.query('CREATE TABLE orders (id text, paid boolean); CREATE TABLE credits (order_id text)'))
-after(() => admin.query('DROP TABLE orders, credits').then(() => knex.destroy()))
+after(() => knex.destroy())
 
 for (const ttl of ['two years', '30 days']) {
-  test(`TRADE_FINISHED after 400 days credits nothing, with a key that was stored for ${ttl}`, async () => {
+  test(`TRADE_FINISHED after 400 days credits nothing, with a key that was stored for ${ttl}`, async (t) => {
+    await admin.query('CREATE TABLE orders (id text, paid boolean); CREATE TABLE credits (order_id text)')
+    t.after(() => admin.query('DROP TABLE orders, credits'))
     const [order, trade] = [createKey(), createKey()]
     const deliver = async (status, signer = alipay) => {
       const fields = { notify_id: createKey(), trade_status: status, trade_no: trade, out_trade_no: order }

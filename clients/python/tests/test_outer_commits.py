@@ -7,11 +7,12 @@ import random
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import Annotated, Any
+from typing import Any
 from unittest.mock import AsyncMock, patch
 
 import payonce
 import psycopg2.extensions
+import sqlalchemy
 from fastapi import BackgroundTasks, Depends, FastAPI, Request, Response
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.responses import StreamingResponse
@@ -26,6 +27,7 @@ from test_sessions import Write
 
 admin.execute("CREATE TABLE audits (write int REFERENCES writes DEFERRABLE INITIALLY DEFERRED)")
 SPOIL = text("INSERT INTO audits VALUES (-7)")  # makes the commit fail
+DRIVERS = ["psycopg2"] if sqlalchemy.__version__.startswith("1.") else ["psycopg2", "psycopg"]
 Step = Callable[[Session], Any]
 
 
@@ -401,7 +403,7 @@ class UnchangedTest(MiddlewareCase):
                     await self.check(steps, [self.await_storing, fault], first, 1, recovers=fault is crash)
 
     async def test_route_has_committed_without_the_session(self) -> None:
-        for driver in ("psycopg2", "psycopg"):
+        for driver in DRIVERS:
             self.use_engine(with_driver(driver))
             for end in BYPASSES:
                 with self.subTest(driver), self.assertNoLogs("payonce"):
@@ -412,7 +414,7 @@ class UnchangedTest(MiddlewareCase):
                     await self.check([self.add, Session.flush, end], [commit], "201", 1)
 
     async def test_route_commits_on_the_driver_and_keeps_using_it(self) -> None:
-        for driver in ("psycopg2", "psycopg"):
+        for driver in DRIVERS:
             self.use_engine(with_driver(driver))
             with self.subTest(driver), self.assertNoLogs("payonce"):
                 for use in (read_on_driver, write_on_driver):
@@ -422,7 +424,7 @@ class UnchangedTest(MiddlewareCase):
                 await self.check([self.insert, take_driver, commit_on_driver, read_on_driver], [commit], "201", 1)
 
     async def test_middleware_has_committed_without_the_session(self) -> None:
-        for driver in ("psycopg2", "psycopg"):
+        for driver in DRIVERS:
             self.use_engine(with_driver(driver), pool_size=1, max_overflow=0)
             with self.subTest(driver), self.assertNoLogs("payonce"):
                 for end in BYPASSES:
@@ -435,7 +437,7 @@ class UnchangedTest(MiddlewareCase):
                     await self.check([write], [in_middleware(take_driver), ending, crash], "500", 1)
 
     async def test_middleware_has_committed_and_new_connections_are_refused(self) -> None:
-        for driver in ("psycopg2", "psycopg"):
+        for driver in DRIVERS:
             for steps in [[end] for end in BYPASSES] + [[commit_as_text, abort], [commit_on_driver, spoil]]:
                 self.use_engine(with_driver(driver))
                 with self.subTest(driver), self.assertNoLogs("payonce"):
@@ -490,7 +492,7 @@ class UnchangedTest(MiddlewareCase):
         self.add_session(self.app, [commit])
 
         @self.route(transaction=JOINED)
-        async def order(request: Request, worker: Annotated[Any, Depends(start_worker)]) -> None:
+        async def order(request: Request, worker: Any = Depends(start_worker)) -> None:
             self.insert(request.state.db)
             is_asked.set()
             await worker
@@ -547,7 +549,7 @@ class UnchangedTest(MiddlewareCase):
 
     async def test_commit_on_the_driver_of_a_listener(self) -> None:
         end, options = commit_on_taken_driver, {"before": listen_for_driver}
-        for driver in ("psycopg2", "psycopg"):
+        for driver in DRIVERS:
             self.use_engine(with_driver(driver))
             with self.subTest(driver), self.assertNoLogs("payonce"):
                 for after in (skip, select, abort, Session.rollback, Session.connection):
@@ -729,7 +731,7 @@ class LostWritesTest(MiddlewareCase):
                 await self.check_doubt([write], [fault], first)
 
     async def test_commit_without_the_session_fails(self) -> None:
-        for driver in ("psycopg2", "psycopg"):
+        for driver in DRIVERS:
             self.use_engine(with_driver(driver))
             for end in BYPASSES:
                 await self.check_doubt([self.insert], [in_middleware(spoil, end)], "500")
@@ -776,7 +778,7 @@ class LostWritesTest(MiddlewareCase):
             self.assertIn("did not commit", logs[0])
 
     async def test_commit_of_an_aborted_transaction(self) -> None:
-        for driver in ("psycopg2", "psycopg"):
+        for driver in DRIVERS:
             self.use_engine(with_driver(driver))
             await self.check_doubt([self.insert], [in_middleware(abort), commit, crash], "500")
 
@@ -801,8 +803,9 @@ class LostWritesTest(MiddlewareCase):
     async def test_rollback_as_text_is_no_commit(self) -> None:
         for after in (skip, select):
             await self.check_doubt([self.insert], [in_middleware(roll_back_as_text, after), crash], "500")
-        self.use_engine(with_driver("psycopg"))  # psycopg2 would begin no transaction for the second write
-        await self.check_doubt([self.insert, roll_back_as_text, self.insert], [fail_commit], "500")
+        if "psycopg" in DRIVERS:  # psycopg2 would begin no transaction for the second write
+            self.use_engine(with_driver("psycopg"))
+            await self.check_doubt([self.insert, roll_back_as_text, self.insert], [fail_commit], "500")
 
     async def test_commit_on_asyncpg_fails(self) -> None:
         for end in (select, Session.commit, commit_as_text, commit_on_driver, commit_on_asyncpg):
