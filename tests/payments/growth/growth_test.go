@@ -41,6 +41,8 @@ var caps = []struct {
 	{regexp.MustCompile(`^/console/(orders|payments|cases\?resolved at)`), 30_000},
 	// A scan reads up to 1,000 refunds, or the index entries of a year to find the failed ones.
 	{regexp.MustCompile(`^/console/refunds`), 1_500},
+	// A refund's page reads about 120 buffers, and up to 55 more on a connection's first calls.
+	{regexp.MustCompile(`^/console/refund\?`), 200},
 	// A filter on keys passes over up to 100,000 keys, at most four times. listKeySearches shows that it stops.
 	{regexp.MustCompile(`^/console/keys\?(q=|route=|status=|state=completed)`), 400_000},
 	{regexp.MustCompile(`^1,000 keys`), 4_000},

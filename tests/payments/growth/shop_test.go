@@ -259,7 +259,8 @@ WITH copies AS (
     SELECT o, m, jsonb_build_object(
                'order_id', 'b' || n, 'number', 'b' || n, 'created_at', o.created_at - n * interval '1 millisecond',
                'movement_id', m.movement_id || n, 'open_charge_id', m.movement_id || n) AS ids
-      FROM payments.movements AS m JOIN payments.orders AS o USING (merchant, order_id), generate_series(1001, 4000) AS n
+      FROM payments.movements AS m JOIN payments.orders AS o USING (merchant, order_id),
+           generate_series(1001, 4000) AS n
      WHERE merchant = 'busy'
 ), orders AS (
     INSERT INTO payments.orders SELECT r.* FROM copies, jsonb_populate_record(o, ids) AS r
