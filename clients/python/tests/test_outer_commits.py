@@ -17,6 +17,7 @@ from fastapi import BackgroundTasks, Depends, FastAPI, Request, Response
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.responses import StreamingResponse
 from payonce._claims.key import Key
+from payonce._core.errors import log
 from sqlalchemy import create_engine, event, text
 from sqlalchemy.exc import DBAPIError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
@@ -180,9 +181,16 @@ async def cancel(db: Session, response: Response) -> Response:
     await asyncio.Event().wait()
 
 
+def is_own_log(record: Any) -> bool:
+    """A lease that another file's test has left behind goes on renewing, and fails once its database is dropped."""
+    return "'renew' failed" not in record.getMessage()
+
+
 class MiddlewareCase(AppTest):
     async def asyncSetUp(self) -> None:
         await super().asyncSetUp()
+        log.addFilter(is_own_log)
+        self.addCleanup(log.removeFilter, is_own_log)
         self.use_engine(with_driver("psycopg2"))
 
     def use_engine(self, url: str, **options: Any) -> None:
@@ -973,7 +981,8 @@ class LostWritesTest(MiddlewareCase):
                         await self.expect("201", "201 replay", writes=1 + len(later))
 
     async def test_timeout_that_undoes_only_some_writes_is_warned_of(self) -> None:
-        for first, later in (([self.insert, Session.commit, self.add], []), ([self.add], [self.insert, Session.commit])):
+        save = [self.insert, Session.commit]
+        for first, later in (([*save, self.add], []), ([self.add], save)):
             with self.assertLogs("payonce", "WARNING") as logs:
                 await self.time_out_during(first, "close", later)
             self.assertIn("may report lost rows", logs.output[0])

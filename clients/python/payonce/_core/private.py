@@ -163,7 +163,7 @@ def watch_driver_access(connection_class: Any, note: Callable[[Any, Access], Non
 
 
 def watch_close(session_class: Any, note: Callable[[Any], None]) -> None:
-    """Calls note before a SQLAlchemy session is closed. Its events come only after it has forgotten unflushed changes."""
+    """Calls note before a SQLAlchemy session is closed. Its events come after it has dropped unflushed changes."""
 
     def wrap(close_plain: Callable[[Any], None]) -> Callable[[Any], None]:
         @wraps(close_plain)

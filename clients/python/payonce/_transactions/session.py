@@ -259,7 +259,8 @@ class SessionTransaction(Transaction, Watcher):
 
     async def commit(self, close: Call | None) -> Ending:
         self._stop_postponing()
-        if not (self._final or self._was_undone or self._is_nested or self._session.in_transaction() or self._list_pending()):
+        had_work = self._final or self._was_undone
+        if not (had_work or self._is_nested or self._session.in_transaction() or self._list_pending()):
             self._detach()
             return Ending.NEEDLESS
         return await self._run(lambda: self._commit(close))

@@ -15,7 +15,14 @@ from typing import Any
 from weakref import ref
 
 from .._core.errors import SetupError
-from .._core.private import Access, get_session_connections, is_flushing, require_members, watch_close, watch_driver_access
+from .._core.private import (
+    Access,
+    get_session_connections,
+    is_flushing,
+    require_members,
+    watch_close,
+    watch_driver_access,
+)
 from . import transaction_ids
 from .sql_text import list_effects
 
