@@ -308,6 +308,13 @@ class MiddlewareCase(AppTest):
         await threads[0]
         await asyncio.to_thread(wait_until, is_settled)
 
+    def load_row(self, db: Session) -> None:
+        [row] = admin.execute("INSERT INTO writes DEFAULT VALUES RETURNING id").fetchone()
+        self.row = db.get(Write, row)
+
+    def edit_row(self, db: Session) -> None:
+        self.row.key = self.key
+
     async def time_out_during(self, first: list[Step], end: str, later: list[Step], **options: Any) -> None:
         """Middleware ends the first request's session between the handler's steps, and sends 504 after the handler."""
         await self.guard.close()
@@ -477,7 +484,36 @@ class UnchangedTest(MiddlewareCase):
             self.row = db.query(Write).first()
             self.row.key = self.row.key
 
+        def fail_flush_in_savepoint(db: Session) -> None:
+            with suppress(IntegrityError), db.begin_nested():
+                add_duplicate(db)
+                db.flush()
+
+        def undo_released_savepoint(db: Session) -> None:
+            outer = db.begin_nested()
+            with db.begin_nested():
+                self.insert(db)
+            outer.rollback()
+
+        def delete_nothing(db: Session) -> None:
+            db.execute(text("DELETE FROM writes WHERE false"))
+
+        def assign_it_again(db: Session) -> None:
+            self.row.key = self.row.key
+
+        def merge(db: Session) -> None:
+            db.merge(self.row)
+
+        def add_again(db: Session) -> None:
+            db.add(self.row)
+
         for first, later in (
+            ([fail_flush_in_savepoint], [self.insert, Session.commit]),
+            ([undo_released_savepoint], [self.insert, Session.commit]),
+            ([delete_nothing], [self.insert, Session.commit]),
+            ([self.load_row], [assign_it_again, self.write_elsewhere]),
+            ([self.load_row], [self.edit_row, merge, Session.commit]),
+            ([self.load_row], [self.edit_row, add_again, Session.commit]),
             ([select], [self.insert, Session.commit]), ([self.insert, Session.commit, select], []),
             ([self.insert, Session.rollback, self.write_elsewhere], []),
             ([fail_in_savepoint, assign_same_value], [self.write_elsewhere]),
@@ -980,9 +1016,18 @@ class LostWritesTest(MiddlewareCase):
                         await self.time_out_during([write], end, later, transaction=JOINED, recovers=True)
                         await self.expect("201", "201 replay", writes=1 + len(later))
 
+    async def test_timeout_detaches_an_object_that_the_handler_then_changes(self) -> None:
+        for later in ([self.edit_row], [self.edit_row, Session.commit]):
+            for options in ({}, {"transaction": JOINED}):
+                with self.subTest(commits=len(later) > 1, options=options):
+                    await self.time_out_during([self.load_row], "close", later, **options)
+                    await self.expect("409 outcome_unknown", writes=0)
+
     async def test_timeout_that_undoes_only_some_writes_is_warned_of(self) -> None:
         save = [self.insert, Session.commit]
-        for first, later in (([*save, self.add], []), ([self.add], save)):
+        for first, later in (
+            ([*save, self.add], []), ([self.add], save), (save, [self.add]), ([*save, self.load_row], [self.edit_row]),
+        ):
             with self.assertLogs("payonce", "WARNING") as logs:
                 await self.time_out_during(first, "close", later)
             self.assertIn("may report lost rows", logs.output[0])

@@ -55,7 +55,8 @@ class SessionTransaction(Transaction, Watcher):
         self._is_connected = self._may_commit = self._must_close = self._has_left = False
         self._is_used = self._is_nested = self._has_begun = self._has_late_statement = self._is_committed = False
         self._first_write: Any = None  # the transaction or savepoint of the first write that is uncommitted
-        self._was_undone = False
+        self._is_first_write = self._was_undone = False
+        self._loaded: list[Any] = []  # the objects that middleware may have detached since the last write
 
     async def _run(self, work: Callable[[], T]) -> T:
         return await run_sync(self._is_async, work)
@@ -151,6 +152,7 @@ class SessionTransaction(Transaction, Watcher):
         """
         self._stop_postponing()
         self._has_left = self._must_close = self._was_undone = self._checkout.is_cancelled = False
+        self._loaded = []
 
     def _list_pending(self) -> set[int]:
         session = self._session
@@ -179,12 +181,16 @@ class SessionTransaction(Transaction, Watcher):
     def note_statement(self, connection: Any, statement: str) -> None:
         self._is_used |= not self._has_left
         self._has_late_statement = True
-        if not self._first_write and "write" in list_effects(statement):
+        self._is_first_write = not self._first_write and "write" in list_effects(statement)
+        if self._is_first_write:
+            self._loaded = []  # this write may save their changes
             self._first_write = self._session.get_nested_transaction() or self._session.get_transaction()
         self._check_driver(connection)
         refuse_transaction_end(statement)
 
-    def note_result(self, connection: Any) -> None:
+    def note_result(self, connection: Any, cursor: Any) -> None:
+        if self._is_first_write and cursor.rowcount == 0:
+            self._first_write = None
         if commits := self._open.get(connection):  # SQLAlchemy 1.4 may pass a copy of the connection, which is ignored
             commits.has_statement = True
 
@@ -202,9 +208,10 @@ class SessionTransaction(Transaction, Watcher):
         if self._claim._hold and not (self._has_left or enclosing.get()):
             changed = {identity for identity, _ in writes.find_changes(session)} - self._pending_before
             self._was_undone |= bool(self._first_write or changed)
+            self._loaded += writes.list_unchanged(session)
 
-    def _forget_write(self, undone: Any) -> None:
-        if undone is self._first_write:
+    def _forget_write(self) -> None:
+        if writes.is_rolled_back(self._session, self._first_write):
             self._first_write = None
 
     def _check_driver(self, connection: Any) -> None:
@@ -239,6 +246,8 @@ class SessionTransaction(Transaction, Watcher):
         if self._has_left:
             return
         self._has_left = True
+        if self._loaded and not writes.find_changes(self._session):
+            self._was_undone |= writes.has_detached_changes(self._loaded)
         if not self._is_used:
             self._is_used = bool(self._list_pending() - self._pending_before) or (self._has_begun and _is_failed_checkout(error))
         self._final = self._session.get_transaction()
@@ -372,5 +381,5 @@ _forward_event("after_transaction_create", SessionTransaction._note_transaction)
 _forward_event("after_begin", SessionTransaction._note_connection)
 _forward_event("before_commit", SessionTransaction._record_commit)
 _forward_event("after_commit", SessionTransaction._note_commit)
-_forward_event("after_soft_rollback", SessionTransaction._forget_write)
+_forward_event("after_rollback", SessionTransaction._forget_write)
 _forward_event("after_transaction_end", SessionTransaction._forget_commit)

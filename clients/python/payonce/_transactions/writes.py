@@ -62,7 +62,7 @@ class Writes:
     has_written = has_committed = has_tried_commit = False
     """has_committed is also true after a write whose fate cannot be seen, as outside a session's transaction."""
     was_undone = False
-    """True if middleware has closed or rolled back a session with such writes while the handler was running."""
+    """True if middleware has closed or rolled back a session under the handler, and so lost some of its writes."""
     on_commit: Callable[[], object] = bool
     """Called, in any thread, when a session has committed writes of the handler."""
     on_late_commit: Callable[[], object] = bool
@@ -71,6 +71,7 @@ class Writes:
     def __init__(self, sessions: Sessions) -> None:
         self._sessions, self.is_watching, sessions.writes = sessions, True, self
         self._earlier: dict[tuple[int, object], object] = {}  # holds each object, so that its ID is not reused
+        self._loaded: list[Any] | None = None  # set if middleware closes or rolls back a session under the handler
         self._bypassed: list[tuple[Any, int]] = []  # the engine and ID of each transaction to ask about
         self._open: set[ref[Any]] = set()  # the connections with writes whose transaction has no known ID or end
         for session in self._list_sessions():
@@ -85,7 +86,9 @@ class Writes:
             self._look_for_idle_drivers()
         for session in self._list_sessions():
             is_open |= bool(self._mark(session, needs_changes=True))
-        self.is_watching, self._earlier, self._sessions.writes = False, {}, None
+        if self._loaded is not None and (is_open or has_detached_changes(self._loaded)):
+            self.has_written = self.was_undone = True
+        self.is_watching, self._earlier, self._loaded, self._sessions.writes = False, {}, None, None
         if is_open:  # the middleware may commit in this context
             _current.set(None)
         return is_open
@@ -110,8 +113,9 @@ class Writes:
                 self.has_committed = True
 
     def note_undoing(self, session: Any) -> None:
-        if self.is_watching and id(session) in self._sessions and self._mark(session, needs_changes=True):
-            self.was_undone = True
+        if self.is_watching and id(session) in self._sessions:
+            self.was_undone |= bool(self._mark(session, needs_changes=True))
+            self._loaded = (self._loaded or []) + list_unchanged(session)
 
     def note_statement(self, connection: Any, cursor: Any, statement: str) -> None:
         """Runs before a statement is sent."""
@@ -277,6 +281,26 @@ def find_changes(session: Any) -> dict[tuple[int, object], object]:
     return changes
 
 
+def list_unchanged(session: Any) -> list[Any]:
+    with suppress(RuntimeError):  # another thread is using the session
+        return [item for item in session.identity_map.values() if not session.is_modified(item)]
+    return []
+
+
+def has_detached_changes(items: list[Any]) -> bool:
+    """Reports whether one of the objects has a change that no session will save, because its own was closed."""
+    states = map(sys.modules["sqlalchemy"].inspect, items)
+    return any(state.detached and any(field.history.has_changes() for field in state.attrs) for state in states)
+
+
+def is_rolled_back(session: Any, transaction: Any) -> bool:
+    """Reports, in after_rollback, whether the rollback has undone a transaction or a savepoint."""
+    undone = session.get_nested_transaction() or session.get_transaction()
+    while transaction and transaction is not undone:
+        transaction = transaction.parent
+    return bool(transaction)
+
+
 def _note_session(session: Any, transaction: Any) -> None:
     if (sessions := request_sessions.get()) is None:
         return
@@ -349,11 +373,8 @@ def _after_rollback(session: Any) -> None:
     if not (mark := _get_mark(session)):
         return
     has_failed = is_flushing(session) and not mark.writes.is_watching  # a failed flush is no dry run
-    if undone := session.get_nested_transaction():
-        savepoint = mark.savepoint
-        while savepoint and savepoint is not undone:
-            savepoint = savepoint.parent
-        if savepoint:
+    if session.get_nested_transaction():
+        if is_rolled_back(session, mark.savepoint):
             mark.writes.has_tried_commit |= has_failed
             _clear_mark(session)
     elif has_failed:
