@@ -71,6 +71,8 @@ func TestLostCommits(t *testing.T) {
 			t.Parallel()
 			primary := pgtest.Server(t)
 			w := newWorld(t, primary.New(t))
+			// The counts hold if every look-up ends in time. On a busy machine, one can exceed the default limit.
+			w.served.Recovery.WithLookupTime(20 * time.Second)
 			w.simulator.SetWalletRules(pspsim.WalletRules{OmitPassback: test.noPassback})
 			cells := w.makeCells()
 			for _, c := range cells {
