@@ -8,7 +8,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    -- Revision 1. Raise it once for each release, as docs/contributing.md describes. It is stated here because every
+    -- Revision 2. Raise it once for each release, as docs/contributing.md describes. It is stated here because every
     -- release overwrites this function. A new function or table would outlive a rollback, and be wrong afterwards.
     RETURN (SELECT i.installation_id FROM payments.installation AS i WHERE i.only_row);
 END;
