@@ -33,7 +33,7 @@ if sys.argv[1] == "after":
 uvicorn.run(till.app, host="127.0.0.1", port=int(os.environ["PORT"]), log_level="warning")
 `
 
-// till runs the applications of the second part of docs/own-table.md, on one database and one simulated Alipay.
+// till runs the applications of docs/own-table-payment-codes.md, on one database and one simulated Alipay.
 type till struct {
 	database
 
@@ -43,7 +43,7 @@ type till struct {
 }
 
 func newTill(t *testing.T) till {
-	page := readFile(t, "docs/own-table.md")
+	page := readFile(t, "docs/own-table-payment-codes.md")
 	alipay, simulator := psptest.Simulate(t, pspsim.Options{Quiet: true, Buyer: pspsim.BuyerWaits})
 	return till{newDatabase(t, joinBlocks(t, page, "till", "sql")), page, alipay, listAlipaySettings(t, simulator.URL)}
 }

@@ -62,7 +62,7 @@ if sys.argv[1] == "guarded":
 uvicorn.run(app, host="127.0.0.1", port=int(os.environ["PORT"]), log_level="warning")
 `
 
-// textbook runs the textbook guard and the first part of docs/own-table.md side by side, on one database.
+// textbook runs the textbook guard and the steps of docs/own-table.md side by side, on one database.
 type textbook struct {
 	database
 

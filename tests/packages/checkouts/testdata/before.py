@@ -1,4 +1,4 @@
-"""The hand-written guard that the second part of docs/own-table.md replaces. It gives each key a random number."""
+"""The hand-written guard that docs/own-table-payment-codes.md replaces. It gives each key a random number."""
 
 import json
 import uuid

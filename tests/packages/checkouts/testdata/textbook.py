@@ -1,4 +1,4 @@
-"""The hand-written guard that the first part of docs/own-table.md replaces, after that page's first step."""
+"""The hand-written guard that docs/own-table.md replaces, after that page's first step."""
 
 import hashlib
 import json
