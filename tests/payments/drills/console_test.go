@@ -34,11 +34,17 @@ func newBrowser(t *testing.T, address string, transport http.RoundTripper) apicl
 	}}
 }
 
-func logIn(t *testing.T, browser apiclient.Client, password string) apiclient.Response {
+func readFormToken(t *testing.T, browser apiclient.Client, path string) string {
 	t.Helper()
-	page := browser.Get(t.Context(), "/console/login")
+	page := browser.Get(t.Context(), path)
 	token := regexp.MustCompile(`name="form_token" value="([^"]*)"`).FindStringSubmatch(page.Body)
 	require.NotNil(t, token, page)
-	form := url.Values{"form_token": {token[1]}, "name": {"Ann"}, "password": {password}}
+	return token[1]
+}
+
+func logIn(t *testing.T, browser apiclient.Client, password string) apiclient.Response {
+	t.Helper()
+	token := readFormToken(t, browser, "/console/login")
+	form := url.Values{"form_token": {token}, "name": {"Ann"}, "password": {password}}
 	return browser.Post(t.Context(), "/console/login", "", form.Encode())
 }

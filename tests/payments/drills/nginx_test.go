@@ -3,8 +3,12 @@
 package drills
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"mime/multipart"
 	"net"
 	"net/http"
 	"os"
@@ -15,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/rig/process"
 	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
@@ -47,8 +52,31 @@ func TestPrintedNginxBlock(t *testing.T) {
 	require.Equal(t, http.StatusSeeOther, got.Status, got)
 	require.Contains(t, got.Header.Get("Set-Cookie"), "; Secure")
 	require.Contains(t, colleague.Get(t.Context(), "/console/order?id=INV%2F2027%2F1").Body, "<h1>Order INV/2027/1</h1>")
+	requireLargeUpload(t, colleague)
 	require.Contains(t, in.read("access.log"), "/v1/charges")
 	require.NotContains(t, in.read("access.log"), "/console")
+}
+
+// requireLargeUpload imports a statement of 1.5 MB. By default, nginx refuses a body above 1 MiB.
+func requireLargeUpload(t *testing.T, browser apiclient.Client) {
+	const path = "/console/statements?month=2025-11"
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	require.NoError(t, form.WriteField("form_token", readFormToken(t, browser, path)))
+	file, err := form.CreateFormFile("file", "report.csv")
+	require.NoError(t, err)
+	report := "balance_transaction_id,created,currency,gross,fee,reporting_category,payment_intent_id,description\n"
+	for line := range 1500 {
+		report += fmt.Sprintf("txn_%d,2025-11-18 09:20:11,usd,-1.00,0.00,fee,,%s\n", line, strings.Repeat("x", 950))
+	}
+	require.Greater(t, len(report), 1_500_000)
+	_, err = io.WriteString(file, report)
+	require.NoError(t, errors.Join(err, form.Close()))
+
+	browser.Header = http.Header{"Content-Type": {form.FormDataContentType()}}
+	got := browser.Post(t.Context(), "/console/statements", "", body.String())
+	require.Equal(t, http.StatusSeeOther, got.Status, got)
+	require.Contains(t, browser.Get(t.Context(), path).Body, "US$1,500.00", "the sum of all lines")
 }
 
 // startNginx runs the manual's block, with 127.0.0.0/30 as the staff's network. The returned function makes a transport
