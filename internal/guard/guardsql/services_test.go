@@ -11,7 +11,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// SECURITY.md says that the roles of one guard share its scopes, and so must trust each other.
+// docs/roles.md says that the roles of one guard share its scopes, and so must trust each other.
 func TestTheRolesOfAGuardShareItsKeys(t *testing.T) {
 	t.Parallel()
 	tx, err := pgtest.New(t).Conn(t).Begin(t.Context())

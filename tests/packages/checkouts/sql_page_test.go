@@ -55,7 +55,7 @@ func TestLateWebhooksCreditNothing(t *testing.T) {
 	require.Equal(t, []string{"1", "1", "1", "1"}, d.list(t, "SELECT credits::text FROM orders"))
 }
 
-// What docs/sql.md says about two services, and about another application that is a member of payonce_app.
+// What docs/roles.md says about two services, and about another application that is a member of payonce_app.
 func TestServicesShareAGuardUntilItsDatabaseIsClosed(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "")
@@ -85,8 +85,8 @@ func TestServicesShareAGuardUntilItsDatabaseIsClosed(t *testing.T) {
 	require.Equal(t, "true", once(billingURL, "billing:webhook:stripe"))
 	require.Equal(t, "false", once(blogURL, "webhook:stripe"))
 
-	d.exec(t, strings.NewReplacer("DATABASE shop", "DATABASE "+pgx.Identifier{address.Path[1:]}.Sanitize(),
-		"my_service", shop).Replace(joinBlocks(t, readFile(t, "docs/sql.md"), "close database", "sql")))
+	d.exec(t, strings.NewReplacer("DATABASE payonce", "DATABASE "+pgx.Identifier{address.Path[1:]}.Sanitize(),
+		"payonce_server", shop).Replace(joinBlocks(t, readFile(t, "docs/roles.md"), "close database", "sql")))
 	require.Equal(t, "true", once(shopURL, "shop:webhook:stripe"))
 	require.Equal(t, "refused", once(blogURL, "webhook:stripe"))
 	require.Equal(t, "refused", once(billingURL, "webhook:stripe"), "grant_access gives no CONNECT")

@@ -12,6 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
+const closingHeading = "Closing the database to other applications"
+
 // An application in another database may be a member of payonce_app, for its own guard.
 func TestRecipesCloseANewDatabase(t *testing.T) {
 	t.Parallel()
@@ -49,11 +51,11 @@ func TestRecipesCloseANewDatabase(t *testing.T) {
 	db.query("GRANT CONNECT ON DATABASE payonce TO PUBLIC; REVOKE CONNECT ON DATABASE payonce FROM payonce_server")
 	db.run(admin, "postgres", citusNode)
 	db.run("blog", "payonce", "SELECT")
-	db.run("payonce_owner", "payonce", readBlocks(t, "deploy.md", "Roles", "sql")[1])
+	db.run("payonce_owner", "payonce", readBlocks(t, "roles.md", closingHeading, "sql")[1])
 	requireClosed()
 }
 
-// requireOtherRolesConnect creates the roles that docs/deploy.md names, which must need and get its grant.
+// requireOtherRolesConnect creates the roles that docs/roles.md names, which must need and get its grant.
 func requireOtherRolesConnect(t *testing.T, db *cluster) {
 	roles := []string{"pgbouncer", "backup", "monitoring", "my_service"}
 	for _, role := range roles {
@@ -61,7 +63,7 @@ func requireOtherRolesConnect(t *testing.T, db *cluster) {
 		_, err := db.try(role, "payonce", "SELECT")
 		require.Error(t, err, role)
 	}
-	db.run("payonce_owner", "payonce", readBlocks(t, "deploy.md", "Roles", "sql")[0])
+	db.run("payonce_owner", "payonce", readBlocks(t, "roles.md", closingHeading, "sql")[0])
 	for _, role := range roles {
 		db.run(role, "payonce", "SELECT")
 	}
