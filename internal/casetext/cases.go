@@ -126,12 +126,19 @@ var cases = map[string]advice{
 	"refund_stuck": {
 		i18n.Text{"Refund has no result", "退款没有结果"},
 		i18n.Text{
-			"For a day, {provider} has not reported the result of the refund[ of {amount}]. The buyer may not have the money.",
-			"{provider}已有一天未返回这笔退款[（{amount}）]的结果，买家可能尚未收到款项。",
+			"{provider} has kept the refund[ of {amount}] pending for a week, or has not reported its status for a day. " +
+				"The buyer may not have the money.",
+			"这笔退款[（{amount}）]在{provider}处理了一周仍未完成，或已有一天查不到状态，买家可能尚未收到款项。",
 		},
 		i18n.Text{
-			"Do not refund again. Check the credentials with “payonce doctor --ask-providers”, and look the refund up in {portal}. This case closes by itself when {provider} responds again.",
-			"请勿再次退款。请先用“payonce doctor --ask-providers”检查凭据，再到{portal}查询这笔退款。{provider}恢复响应后，本事项会自动关闭。",
+			"Do not refund again, and do not repay the buyer in another way. Look the refund up in {portal}. " +
+				"If it is pending there, check whether your balance covers it, and whether {provider} is waiting " +
+				"for the buyer's bank details.\n" +
+				"Otherwise check the credentials with “payonce doctor --ask-providers”. " +
+				"This case closes by itself, at the latest when the refund succeeds or fails.",
+			"请勿再次退款，也不要通过其他方式向买家退款。请到{portal}查询这笔退款。" +
+				"如果仍在处理中，请检查账户余额是否充足，以及{provider}是否在等待买家提供银行账户信息。\n" +
+				"否则请用“payonce doctor --ask-providers”检查凭据。本事项最迟会在退款成功或失败时自动关闭。",
 		},
 	},
 	"refund_failed": {

@@ -18,7 +18,8 @@
 --   unproven          The buyer may have made the payment for this order, but nothing proves it. During a recovery
 --                     window, the open case can block a direct debit for the order (may_repeat_lost_debit).
 --   awaits_charge     The case is resolved once its payment is stored as a succeeded charge.
---   stuck             The case is resolved once its attempt is no longer stalled.
+--   stuck             The case is resolved once its attempt is no longer stalled. apply_refund_effects resolves the
+--                     case of a refund that has been pending for a week.
 CREATE OR REPLACE FUNCTION payments.list_case_kinds(p_trait text)
 RETURNS text[]
 LANGUAGE plpgsql
@@ -46,7 +47,7 @@ BEGIN
             ('paid_after_close', '{extra, refundable_extra, offers_refund, ends_with_refund}'),
             -- After a day, a provider has still neither reported a charge's result nor closed the charge.
             ('charge_stuck', '{stuck}'),
-            -- A provider has still not reported a refund's result after a day.
+            -- A provider has not reported a refund's status for a day, or has kept the refund pending for a week.
             ('refund_stuck', '{stuck}'),
             -- The buyer did not get a refund that had been promised.
             ('refund_failed', '{ends_with_refund, holds_refusal, defers_hold}'),

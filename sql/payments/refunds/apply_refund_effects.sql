@@ -34,6 +34,23 @@ BEGIN
     IF p_evidence.undelivered AND p_after.status = 'pending' THEN
         PERFORM payments.open_refund_case(p_refund => p_after, p_kind => 'refund_undelivered', p_code => p_evidence.code);
     END IF;
+    IF p_before.status = 'pending' AND p_before.updated_at < clock_timestamp() - interval '7 days' THEN
+        -- A provider can report a refund as pending for weeks, for example until the merchant adds funds. Such a refund
+        -- is not stalled, so update_stuck_case leaves it alone. updated_at is when the refund became pending.
+        IF p_after.status <> 'pending' THEN
+            UPDATE payments.cases AS c
+               SET resolved_at = clock_timestamp()
+             WHERE c.merchant = p_after.merchant AND c.order_id = p_after.order_id AND c.kind = 'refund_stuck'
+               AND c.event_key = p_after.movement_id || '#pending' AND c.resolved_at IS NULL;
+        ELSIF p_after.stalled_since IS NULL AND p_after.request_state <> 'unsent' THEN
+            PERFORM 1 FROM payments.cases AS c
+              WHERE c.merchant = p_after.merchant AND c.order_id = p_after.order_id AND c.kind = 'refund_undelivered'
+                AND c.event_key = p_after.movement_id;
+            IF NOT FOUND THEN
+                PERFORM payments.open_refund_case(p_refund => p_after, p_kind => 'refund_stuck');
+            END IF;
+        END IF;
+    END IF;
 END;
 $function$;
 

@@ -15,6 +15,10 @@ DECLARE
 BEGIN
     IF p_kind = 'refund_failed' THEN
         v_key := payments.derive_case_key(p_attempt => p_refund, p_kind => p_kind);
+    ELSIF p_kind = 'refund_stuck' AND p_refund.stalled_since IS NULL THEN
+        -- The refund has been pending for a week. update_stuck_case would resolve a case with the plain key at the
+        -- provider's next response, and a case opens only once per key.
+        v_key := v_key || '#pending';
     ELSIF p_kind = 'refunded_twice' THEN
         -- If p_refund and another attempt of the same refund have both succeeded, open a new case, even if p_refund
         -- already got one while it was pending. The suffix #repeated gives the new case its own key.
