@@ -312,21 +312,13 @@ func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	}
 }
 
-// If 2C2P still reports an unknown outcome an hour after the charge began, a person must decide. Close then reports
-// the charge as paid with an amount of zero. That differs from the order's amount, so the caller opens a case. If the
-// query is rejected or unreadable instead, the charge stays in doubt.
-func TestUnclearPaymentIsForAPersonInTheEnd(t *testing.T) {
+func TestUnclearResultIsNeverReportedAsAPayment(t *testing.T) {
 	t.Parallel()
 	old := trade("order1", 1000)
 	old.StartedAt = time.Now().Add(-2 * time.Hour)
-	young := trade("order1", 1000)
-	young.StartedAt = time.Now()
-	unclear := speaking(t, func(string) string { return signed(t, strings.Replace(paidClaims, "0000", "4091", 1)) })
-	require.Equal(t, psp.InDoubt, unclear.Close(t.Context(), young).Verdict)
-	told := unclear.Close(t.Context(), old)
-	require.Equal(t, psp.Succeeded, told.Verdict)
-	require.Equal(t, sgd(0), told.Paid)
 	for name, answer := range map[string]string{
+		"unclear": signed(t, strings.Replace(paidClaims, "0000", "4091", 1)),
+		"unknown": signed(t, strings.Replace(paidClaims, "0000", "4777", 1)),
 		"refused": signed(t, `{"respCode":"9042","respDesc":"Hash value mismatch"}`), "unreadable": "no JSON",
 	} {
 		provider := speaking(t, func(string) string { return answer })

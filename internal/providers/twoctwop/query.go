@@ -16,10 +16,6 @@ import (
 
 const timeLayout = "20060102150405"
 
-// unclearLimit is the age of a charge at which Close stops waiting for 2C2P to clarify an unknown result, and makes
-// the caller open a case.
-const unclearLimit = time.Hour
-
 // inquire queries a payment. A response that reports the payment's state must be signed and name our invoice.
 //
 // A "not found" response is exempt from both rules. It may be unsigned, and 2C2P leaves its invoiceNo null. Accepting
@@ -80,8 +76,6 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
 		result.Verdict = psp.Terminal
 	case result.Verdict == psp.NotFound:
 		result.Verdict = psp.Pending
-	case result.Verdict == psp.InDoubt && result.TradeNo != "" && result.Err == nil && clock.Now().Sub(trade.StartedAt) >= unclearLimit:
-		return reportMismatch(result, message{}, trade)
 	}
 	return result
 }
@@ -110,9 +104,9 @@ func (p *Provider) paymentTime(payment message) time.Time {
 	return at.UTC()
 }
 
-// reportMismatch builds the result for a payment that needs a case: it was not made as requested, or its status has
-// been unclear for too long. The caller opens a case only if the paid amount differs from the order's. To force a
-// case, reportMismatch reports zero if 2C2P's amount equals the order's or is unreadable.
+// reportMismatch builds the result for a payment that was not made as requested. The caller opens a case only if the
+// paid amount differs from the order's. To force a case, reportMismatch reports zero if 2C2P's amount equals the
+// order's or is unreadable.
 func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Result {
 	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
 	if amount, err := payment.money(); err == nil && amount != trade.Money {
