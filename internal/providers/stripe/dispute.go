@@ -24,6 +24,8 @@ var disputeEvents = map[sdk.DisputeStatus]psp.Event{
 	sdk.DisputeStatusWarningClosed:        psp.EventWarningClosed,
 	sdk.DisputeStatusNeedsResponse:        psp.EventDisputeOpened,
 	sdk.DisputeStatusUnderReview:          psp.EventDisputeOpened,
+	"appeal_needs_response":               psp.EventDisputeOpened,
+	"appeal_under_review":                 psp.EventDisputeOpened,
 	sdk.DisputeStatusWon:                  psp.EventDisputeWon,
 	sdk.DisputeStatusLost:                 psp.EventDisputeLost,
 }

@@ -33,6 +33,8 @@ func TestDisputes(t *testing.T) {
 	}{
 		"opened":              {"charge.dispute.created", "needs_response", psp.EventDisputeOpened, taken},
 		"answered":            {"charge.dispute.funds_withdrawn", "under_review", psp.EventDisputeOpened, taken},
+		"appealable":          {"charge.dispute.created", "appeal_needs_response", psp.EventDisputeOpened, taken},
+		"appealed":            {"charge.dispute.created", "appeal_under_review", psp.EventDisputeOpened, taken},
 		"won":                 {"charge.dispute.closed", "won", psp.EventDisputeWon, taken},
 		"lost":                {"charge.dispute.closed", "lost", psp.EventDisputeLost, taken},
 		"only asked":          {"charge.dispute.created", "warning_needs_response", psp.EventBankInquiry, feared},
@@ -139,4 +141,35 @@ func TestConvertedDisputeReturnsTheRefundedPart(t *testing.T) {
 		})
 		require.Equal(t, test.want, notified(t, s.provider, event("charge.dispute.closed", dispute)).Reinstated)
 	}
+}
+
+func TestDisputeUnderAppealStaysOpen(t *testing.T) {
+	t.Parallel()
+	for _, status := range []string{"appeal_needs_response", "appeal_under_review"} {
+		dispute := `{"id":"du_1","object":"dispute","payment_intent":"pi_1","status":"` + status + `"}`
+		s := newServer(t, map[string][]told{"GET /v1/disputes/du_1": {{http.StatusOK, dispute, false}}})
+		n, err := s.provider.QueryDispute(t.Context(), first, "du_1")
+		require.NoError(t, err)
+		require.Equal(t, psp.EventOther, n.Event)
+	}
+}
+
+// A status that payonce does not know must be reported, because it may mean that money has moved.
+func TestDisputeWithANewStatusHidesNoOther(t *testing.T) {
+	t.Parallel()
+	const dispute = `{"id":%q,"object":"dispute","amount":900,"currency":"usd","payment_intent":"pi_1","status":%q}`
+	routes := map[string][]told{reads: {intent("succeeded")}}
+	var events []string
+	for id, status := range map[string]string{"du_1": "lost", "du_2": "in_arbitration", "du_3": "needs_response"} {
+		routes["GET /v1/disputes/"+id] = []told{{http.StatusOK, fmt.Sprintf(dispute, id, status), false}}
+		events = append(events, event("charge.dispute.created", fmt.Sprintf(dispute, id, "needs_response")))
+	}
+	routes["GET /v1/events"] = []told{list(events...)}
+	applied := map[string]psp.Event{}
+	err := newServer(t, routes).provider.ListDisputeEvents(t.Context(), time.Now(), func(n psp.Notification) error {
+		applied[n.DisputeID] = n.Event
+		return nil
+	})
+	require.ErrorContains(t, err, `du_2 has an unknown status "in_arbitration"`)
+	require.Equal(t, map[string]psp.Event{"du_1": psp.EventDisputeLost, "du_3": psp.EventDisputeOpened}, applied)
 }

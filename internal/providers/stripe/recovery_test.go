@@ -123,7 +123,7 @@ func TestObjectsAreListedWithoutPermissionToReadEvents(t *testing.T) {
 	})
 	found, err := listEvents(t, s.provider)
 	require.NoError(t, err)
-	require.Equal(t, []string{"paid order-1", "refund_failed order-1"}, found)
+	require.Equal(t, []string{"paid order-1", "refund_pending order-1", "refund_failed order-1"}, found)
 	require.Equal(t, ours, s.provider.Query(t.Context(), psp.Trade{TradeNo: "pi_1"}).Mark)
 }
 
@@ -136,4 +136,19 @@ func TestListReportsAPendingRefund(t *testing.T) {
 	found, err := listEvents(t, provider)
 	require.NoError(t, err)
 	require.Equal(t, []string{"paid order-1", "refund_pending order-1"}, found)
+}
+
+func TestRefundWithANewStatusHidesNoOther(t *testing.T) {
+	t.Parallel()
+	s := newServer(t, map[string][]told{
+		listsRef: {list(refundJSON("r1", "under_review"), refundJSON("r0", "succeeded"))},
+		reads:    {intent("succeeded")},
+	})
+	found, err := s.provider.ListRefunds(t.Context(), psp.Trade{Number: first, Mark: ours, TradeNo: "pi_1"})
+	require.NoError(t, err)
+	events := map[string]psp.Event{}
+	for _, n := range found {
+		events[n.RefundID] = n.Event
+	}
+	require.Equal(t, map[string]psp.Event{"r0": psp.EventRefundPartial, "r1": psp.EventRefundPending}, events)
 }

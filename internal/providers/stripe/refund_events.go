@@ -97,15 +97,16 @@ func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, err
 	switch refund.Status {
 	case sdk.RefundStatusSucceeded:
 		n.Event = psp.EventRefundPartial
-	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
+	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
+		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))
+	default:
+		// A status that Stripe adds later counts as pending too. Its amount then cannot be refunded again, the
+		// payment's other refunds are still reported, and refund_stuck opens if the status lasts.
+		//
 		// Add ":pending" to the de-duplication key. An earlier version of payonce ignored pending refunds, but may have
 		// recorded their events as seen under the key without this suffix. Under that key, this event would be dropped
 		// as a duplicate.
 		n.Event, n.Key = psp.EventRefundPending, "webhook:stripe:"+refund.ID+":pending"
-	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
-		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))
-	default:
-		return n, fmt.Errorf("refund %s has an unknown status %q", refund.ID, refund.Status)
 	}
 	n.RefundID, n.RefundTradeNo = refund.ID, refund.ID
 	if refund.Metadata[metaOrder] == n.Mark.OrderID {
