@@ -308,10 +308,11 @@ func TestEveryMetricExists(t *testing.T) {
 	}
 	unitTests, err := os.ReadFile(ruleTestsFile)
 	require.NoError(t, err)
-	manual, err := os.ReadFile("../../docs/observability.md")
+	manual, err := os.ReadFile("../../docs/reference/metrics.md")
 	require.NoError(t, err)
 	for where, text := range map[string]string{
-		rulesFile: alerts.String(), dashboardFile: panels.String(), ruleTestsFile: string(unitTests), "docs/observability.md": string(manual),
+		rulesFile: alerts.String(), dashboardFile: panels.String(), ruleTestsFile: string(unitTests),
+		"docs/reference/metrics.md": string(manual),
 	} {
 		named := metricName.FindAllString(text, -1)
 		require.NotEmpty(t, named, where)
@@ -339,7 +340,7 @@ func TestEveryMetricExists(t *testing.T) {
 	}
 	for name := range families {
 		if strings.HasPrefix(name, "payonce_") && families[name].GetName() == name {
-			require.NotEmpty(t, listed[name], "docs/observability.md does not list %s", name)
+			require.NotEmpty(t, listed[name], "docs/reference/metrics.md does not list %s", name)
 			require.True(t, strings.Contains(panels.String(), name) || strings.Contains(alerts.String(), name),
 				"%s is on no panel and in no rule", name)
 		}

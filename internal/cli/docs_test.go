@@ -25,7 +25,7 @@ func TestCommandLinesOfThePages(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
 	lines := 0
-	for _, page := range append(pages, "../../README.md", "../../README.zh-CN.md") {
+	for _, page := range append(pages, "../../README.md", "../../README.zh-CN.md", "../../docs/reference/metrics.md") {
 		content, err := os.ReadFile(page)
 		require.NoError(t, err)
 		for _, block := range append(shellBlocks.FindAllStringSubmatch(string(content), -1), answering.FindAllStringSubmatch(string(content), -1)...) {

@@ -114,12 +114,15 @@ func TestDocumentedLogMessagesExist(t *testing.T) {
 	program := servertest.Build(t)
 	compiled, err := os.ReadFile(program)
 	require.NoError(t, err)
-	page, err := os.ReadFile("../../docs/observability.md")
+	alerts, err := os.ReadFile("../../docs/observability.md")
+	require.NoError(t, err)
+	logs, err := os.ReadFile("../../docs/reference/metrics.md")
 	require.NoError(t, err)
 	// Ignore a leading "charge " or "refund ". The program adds that word at run time, so the string in the
 	// binary lacks it.
 	const message = "`(?:charge |refund )?([^`…]+)…?`"
-	quotes := regexp.MustCompile(message+` \| (?:INFO|WARN|ERROR)|\blines?\s`+message).FindAllSubmatch(page, -1)
+	quotes := regexp.MustCompile(message+` \| (?:INFO|WARN|ERROR)|\blines?\s`+message).
+		FindAllSubmatch(append(alerts, logs...), -1)
 	require.NotEmpty(t, quotes)
 	for _, quote := range quotes {
 		require.True(t, bytes.Contains(compiled, bytes.Join(quote[1:], nil)), "the program never logs %s", quote[0])

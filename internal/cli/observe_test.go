@@ -117,11 +117,11 @@ func TestServersKeepNoConnectionThatTakesNoWrites(t *testing.T) {
 	require.NoError(t, claim("after"))
 }
 
-// docs/observability.md shows a shell command that hashes an idempotency key. Its output must equal the hash that the
+// docs/reference/metrics.md shows a shell command that hashes an idempotency key. Its output must equal the hash that the
 // server logs for that key.
 func TestLogIsFoundByKeyHash(t *testing.T) {
 	t.Parallel()
-	manual, err := os.ReadFile("../../docs/observability.md")
+	manual, err := os.ReadFile("../../docs/reference/metrics.md")
 	require.NoError(t, err)
 	const line = "printf %s my-first-payment | sha256sum | cut -c 1-12"
 	require.Contains(t, string(manual), "\n"+line+"\n")

@@ -13,7 +13,7 @@ func TestGeneratedStateDiagrams(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
 	blocks := []string{"Drawn from the [transition table](../../sql/payments/movements/list_transitions.sql). Each arrow names the " +
-		"[evidence](../orders.md#evidence) that moves an attempt; all other evidence changes nothing. The API shows `unsent`, " +
+		"[evidence](orders.md#evidence) that moves an attempt; all other evidence changes nothing. The API shows `unsent`, " +
 		"`refused`, `closed` and `returned` as `failed`. A dispute that `succeeded` is lost for the merchant, a `refused` one is won."}
 	for _, kind := range []string{"Charge", "Refund", "Dispute"} {
 		var arrows string

@@ -1,4 +1,4 @@
-// Package metrics exports payonce's counters and database backlogs to Prometheus. docs/observability.md lists
+// Package metrics exports payonce's counters and database backlogs to Prometheus. docs/reference/metrics.md lists
 // each metric and how to respond to it.
 //
 // Clients cannot create label values: routes, outcomes, providers and statuses each come from a fixed list.

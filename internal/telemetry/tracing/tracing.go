@@ -1,5 +1,5 @@
 // Package tracing sends OpenTelemetry traces of requests, SQL calls and provider calls to the collector at
-// OTEL_EXPORTER_OTLP_ENDPOINT. docs/observability.md lists the spans.
+// OTEL_EXPORTER_OTLP_ENDPOINT. docs/reference/metrics.md lists the spans.
 //
 // If no endpoint is set, *Tracing is nil. Its methods then leave handlers, transports and pools unwrapped, so disabled
 // tracing costs nothing.
