@@ -26,17 +26,19 @@ func TestDocsShowThePrograms(t *testing.T) {
 	require.ElementsMatch(t, slices.Collect(maps.Keys(programs(t))), slices.Collect(maps.Keys(linked)))
 }
 
-// Every error code that docs/client.md mentions exists in docs/problems.md.
+// Every error code that the client guide and its recipes mention exists in docs/problems.md.
 func TestDocsNameKnownProblems(t *testing.T) {
 	t.Parallel()
 	problems := read(t, "docs/problems.md")
-	codes := regexp.MustCompile("`([a-z]+_[a-z_]+)`").FindAllStringSubmatch(read(t, "docs/client.md"), -1)
+	codes := regexp.MustCompile("`([a-z]+_[a-z_]+)`").FindAllStringSubmatch(
+		read(t, "docs/client.md")+read(t, "docs/reference/client.md"), -1)
 	require.NotEmpty(t, codes)
 	for _, code := range codes {
 		switch name := code[1]; name {
 		case "same_key", "new_key", "changed_request":
 			require.Contains(t, problems, "| `"+name+"` |")
-		case "charge_id", "expires_at", "next_action", "payable_until":
+		case "charge_id", "expires_at", "next_action", "payable_until",
+			"payment_status", "undeliverable_reason", "under_review":
 		default:
 			require.Contains(t, problems, "\n## "+name+"\n")
 		}

@@ -18,6 +18,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ import (
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/rig/process"
 	payonce "github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/psptest"
@@ -213,7 +215,7 @@ type ended struct {
 // run runs the program to its end.
 func (p program) run(address, order, amount string) ended {
 	p.t.Helper()
-	command := exec.CommandContext(p.t.Context(), p.command[0], append(p.command[1:], order, amount, "CNY")...)
+	command := exec.CommandContext(p.t.Context(), p.command[0], slices.Concat(p.command[1:], []string{order, amount, "CNY"})...)
 	command.Dir = p.folder
 	command.Env = append(os.Environ(), "PAYONCE_URL="+address, "PAYONCE_API_KEY="+apiKey, "PAYONCE_BUDGET="+p.budget)
 	var stdout, stderr strings.Builder
@@ -267,17 +269,26 @@ func programs(t *testing.T) map[string][]string {
 	compiled := filepath.Join(t.TempDir(), "pay")
 	output, err := exec.CommandContext(t.Context(), "go", "build", "-o", compiled, "./go").CombinedOutput()
 	require.NoError(t, err, "%s", output)
-	all := map[string][]string{
+	modules, err := process.Run(t.Context(), "", "../../scripts/npm-packages.sh", "node")
+	require.NoError(t, err)
+	return map[string][]string{
 		"curl":   {filepath.Join(here, "curl/pay.sh")},
-		"python": {"python3", filepath.Join(here, "python/pay.py")},
-		"node":   {"node", filepath.Join(here, "node/pay.js")},
+		"python": runPython(t, filepath.Join(here, "python/pay.py")),
+		"node":   {"env", "NODE_PATH=" + modules, "node", filepath.Join(here, "node/pay.js")},
 		"go":     {compiled},
 	}
-	for _, command := range all {
-		_, err := exec.LookPath(command[0])
-		require.NoError(t, err, "install what runs the example: scripts/install-test-needs.sh")
-	}
-	return all
+}
+
+var installPython = sync.OnceValues(func() (string, error) {
+	return process.Run(context.Background(), "", "python/install-needs.sh")
+})
+
+// runPython returns the command line that runs Python with the libraries of python/requirements.txt.
+func runPython(t *testing.T, arguments ...string) []string {
+	t.Helper()
+	libraries, err := installPython()
+	require.NoError(t, err)
+	return slices.Concat([]string{"env", "PYTHONPATH=" + libraries, filepath.Join(libraries, "../bin/python")}, arguments)
 }
 
 func TestPrograms(t *testing.T) {

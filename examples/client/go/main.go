@@ -16,201 +16,131 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
-	mathrand "math/rand/v2"
+	"math/rand/v2"
 	"net/http"
 	"os"
 	"regexp"
 	"strconv"
 	"strings"
 	"time"
-)
 
-// perTry is the timeout of one request. It must be longer than the server's --provider-deadline.
-const perTry = 40 * time.Second
+	"github.com/cenkalti/backoff/v5"
+	"github.com/google/uuid"
+)
 
 // The exit codes.
-const (
-	paid    = 0
-	refused = 1
-	unknown = 2
-	usage   = 64
-)
+const paid, refused, unknown, usage = 0, 1, 2, 64
 
-// client calls the payonce API.
-type client struct {
-	url, apiKey string
-	http        http.Client
+var client = http.Client{
+	Timeout: 40 * time.Second, // for one try: longer than the server's --provider-deadline
+	// Do not follow redirects, so that the API key is never sent to another address.
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// answer is an HTTP response whose body has been read completely.
-type answer struct {
-	status     int
-	retryAfter string
-	body       []byte
-	// earlier is the number of tries before this one.
-	earlier int
+// reply is a final response, with the fields of a charge or an error that this program uses.
+type reply struct {
+	ChargeID string `json:"charge_id"`
+	Status   any    `json:"status"` // a charge's is a string, and an error's is a number
+	Retry    string `json:"retry"`
+
+	code, tries int
+	body        []byte
 }
 
-// retry returns the "retry" field of an error response, which says whether and how to retry. It is empty if the
-// response is not from payonce.
-func (a answer) retry() string {
-	var problem struct {
-		Retry string `json:"retry"`
-	}
-	_ = json.Unmarshal(a.body, &problem)
-	return problem.Retry
-}
-
-func (a answer) again() bool {
-	return a.status == http.StatusRequestTimeout || a.status == http.StatusTooManyRequests || a.status >= 500 ||
-		a.retry() == "same_key"
-}
-
-// keyOf reads or creates the order's idempotency key, and reports whether it is new. The key is saved to disk before
-// anything is sent. If two processes create a key at once, one wins and both use that key.
-func keyOf(order string) (key string, fresh bool, err error) {
-	folder, err := os.OpenRoot(".")
+// storeKey returns the order's idempotency key, and whether it is new. A shop keeps the key in its order's row instead.
+func storeKey(order string) (key string, isNew bool, err error) {
+	draft, err := os.CreateTemp(".", "draft")
 	if err != nil {
 		return "", false, err
 	}
-	defer func() { _ = folder.Close() }()
-	path := order + ".key"
-	if _, err := folder.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		key := newUUID()
-		draft := path + "." + key
-		if err := writeKey(folder, draft, key); err != nil {
-			return "", false, err
-		}
-		err := folder.Link(draft, path)
-		if err != nil && !errors.Is(err, fs.ErrExist) {
-			return "", false, err
-		}
-		fresh = err == nil
-		if err := folder.Remove(draft); err != nil {
-			return "", false, err
-		}
+	defer func() { _ = os.Remove(draft.Name()) }()
+	_, err = draft.WriteString(uuid.NewString())
+	if err = errors.Join(err, draft.Sync(), draft.Close()); err != nil {
+		return "", false, err
 	}
-	text, err := folder.ReadFile(path)
-	return strings.TrimSpace(string(text)), fresh, err
-}
-
-// newUUID makes a random UUID (RFC 9562, version 4).
-func newUUID() string {
-	var id [16]byte
-	_, _ = rand.Read(id[:]) // never fails
-	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
-}
-
-func writeKey(folder *os.Root, path, key string) error {
-	file, err := folder.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
+	err = os.Link(draft.Name(), order+".key") // Of several processes, only one can create the link.
+	if isNew = err == nil; !isNew && !errors.Is(err, fs.ErrExist) {
+		return "", false, err
 	}
-	_, err = file.WriteString(key)
-	return errors.Join(err, file.Sync(), file.Close())
+	stored, err := fs.ReadFile(os.DirFS("."), order+".key")
+	return strings.TrimSpace(string(stored)), isNew, err
 }
 
-// send sends one request. An error means that the response was missing or incomplete.
-func (c *client) send(ctx context.Context, method, path string, header http.Header, body []byte) (answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, perTry)
-	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, c.url+path, bytes.NewReader(body))
-	if err != nil {
-		return answer{}, err
+// retryAfter returns an error that makes backoff wait as long as the header asks, in seconds or until a date.
+func retryAfter(header string) error {
+	seconds, _ := strconv.ParseUint(header, 10, 31) // A value that is too large gives the maximum.
+	wait := time.Duration(seconds) * time.Second
+	if date, err := http.ParseTime(header); err == nil {
+		wait = time.Until(date)
 	}
-	request.Header.Set("Authorization", "Bearer "+c.apiKey)
-	maps.Copy(request.Header, header)
-	response, err := c.http.Do(request)
-	if err != nil {
-		return answer{}, err
+	if wait <= 0 {
+		return errors.New("the response is not final")
 	}
-	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(response.Body)
-	return answer{status: response.StatusCode, retryAfter: response.Header.Get("Retry-After"), body: text}, err
+	return &backoff.RetryAfterError{Duration: wait + rand.N(time.Second)} //nolint:gosec // spreads load, keeps no secret
 }
 
-// asked parses a Retry-After header (RFC 9110, 10.2.3), which has seconds or a date. Any other value gives 0.
-func asked(retryAfter string) time.Duration {
-	if date, err := http.ParseTime(retryAfter); err == nil {
-		return max(0, time.Until(date))
-	}
-	seconds, _ := strconv.ParseUint(retryAfter, 10, 31) // a value that is too large gives the maximum
-	return time.Duration(seconds) * time.Second
+// repeat calls try until it succeeds, or until the next pause would end after the context's deadline.
+func repeat(ctx context.Context, try func() (reply, error)) (reply, error) {
+	deadline, _ := ctx.Deadline()
+	pauses := backoff.NewExponentialBackOff()
+	pauses.InitialInterval, pauses.MaxInterval = 100*time.Millisecond, 10*time.Second
+	return backoff.Retry(ctx, try, backoff.WithBackOff(pauses), backoff.WithMaxElapsedTime(time.Until(deadline)))
 }
 
-// pause waits as long as the server asked, plus random jitter. It returns false if that would exceed the time budget.
-func pause(ctx context.Context, attempt int, retryAfter string) bool {
-	most := min(10*time.Second, 100*time.Millisecond<<min(attempt, 10))
-	wait := asked(retryAfter) + mathrand.N(most) //nolint:gosec // spreads load, keeps no secret
-	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= wait {
-		return false
-	}
-	time.Sleep(wait)
-	return true
-}
-
-var errTimeIsUp = errors.New("the time is up")
-
-// untilAnswered retries the same request until the response is final.
-func (c *client) untilAnswered(ctx context.Context, method, path string, header http.Header, body []byte) (answer, error) {
-	for attempt := 0; ; attempt++ {
-		got, err := c.send(ctx, method, path, header, body)
-		switch {
-		case err != nil:
-			got.retryAfter = ""
-			fmt.Fprintln(os.Stderr, "no answer:", err)
-		case !got.again():
-			got.earlier = attempt
-			return got, nil
-		default:
-			fmt.Fprintf(os.Stderr, "%d: %s\n", got.status, got.body)
-		}
-		if !pause(ctx, attempt, got.retryAfter) {
-			return answer{}, errTimeIsUp
-		}
-	}
-}
-
-// charge holds the fields of a charge that this program uses.
-type charge struct {
-	ChargeID string `json:"charge_id"`
-	Status   string `json:"status"`
-}
-
-// outcome polls the charge until it has succeeded or failed.
-func (c *client) outcome(ctx context.Context, chargeID string) (int, error) {
-	for attempt := 0; ; attempt++ {
-		got, err := c.untilAnswered(ctx, http.MethodGet, "/v1/charges/"+chargeID, nil, nil)
+// send retries the same request until its response is final.
+func send(ctx context.Context, method, path, key string, body []byte) (reply, error) {
+	url, tries := cmp.Or(os.Getenv("PAYONCE_URL"), "http://127.0.0.1:8080")+path, 0
+	return repeat(ctx, func() (reply, error) {
+		tries++
+		request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
 		if err != nil {
-			return unknown, err
+			return reply{}, backoff.Permanent(err)
 		}
-		var now charge
-		if got.status != http.StatusOK || json.Unmarshal(got.body, &now) != nil {
-			return unknown, fmt.Errorf("reading charge %s: %d: %s", chargeID, got.status, got.body)
+		request.Header.Set("Authorization", "Bearer "+os.Getenv("PAYONCE_API_KEY"))
+		if key != "" {
+			request.Header.Set("Content-Type", "application/json")
+			request.Header.Set("Idempotency-Key", key)
 		}
-		switch now.Status {
-		case "succeeded":
-			fmt.Println(string(got.body))
-			return paid, nil
-		case "failed":
-			return refused, fmt.Errorf("the charge failed: %s", got.body)
+		response, err := client.Do(request)
+		if err != nil {
+			return reply{}, err
 		}
-		if !pause(ctx, attempt, "") {
-			return unknown, errTimeIsUp
+		defer func() { _ = response.Body.Close() }()
+		got := reply{code: response.StatusCode, tries: tries}
+		if got.body, err = io.ReadAll(response.Body); err != nil {
+			return got, err
 		}
-	}
+		fmt.Fprintf(os.Stderr, "%d: %s\n", got.code, got.body) // A charge has the buyer's QR code or link.
+		if after := response.Header.Get("Retry-After"); after != "" || got.code >= 500 ||
+			got.code == http.StatusRequestTimeout || got.code == http.StatusTooManyRequests {
+			return got, retryAfter(after)
+		}
+		_ = json.Unmarshal(got.body, &got) // A response that is not from payonce leaves the fields empty.
+		return got, nil
+	})
 }
 
-func (c *client) pay(ctx context.Context, order string, amount json.Number, currency, provider string) (int, error) {
-	key, fresh, err := keyOf(order)
+// poll reads the charge until it has succeeded or failed.
+func poll(ctx context.Context, chargeID string) (reply, error) {
+	return repeat(ctx, func() (reply, error) {
+		charge, err := send(ctx, http.MethodGet, "/v1/charges/"+chargeID, "", nil)
+		switch {
+		case err != nil || charge.code != http.StatusOK:
+			return charge, backoff.Permanent(cmp.Or(err, errors.New("the charge cannot be read")))
+		case charge.Status != "succeeded" && charge.Status != "failed":
+			return charge, errors.New("the buyer has not paid yet")
+		}
+		return charge, nil
+	})
+}
+
+func pay(ctx context.Context, order string, amount json.Number, currency, provider string) (int, error) {
+	key, isNew, err := storeKey(order)
 	if err != nil {
 		return unknown, err
 	}
@@ -221,42 +151,37 @@ func (c *client) pay(ctx context.Context, order string, amount json.Number, curr
 	if err != nil {
 		return unknown, err
 	}
-	got, err := c.untilAnswered(ctx, http.MethodPost, "/v1/charges",
-		http.Header{"Idempotency-Key": {key}, "Content-Type": {"application/json"}}, body)
+	got, err := send(ctx, http.MethodPost, "/v1/charges", key, body)
+	switch {
+	case err != nil:
+		return unknown, err
+	case got.code != http.StatusCreated && (got.Retry == "new_key" || got.Retry == "never" || isNew && got.tries == 1):
+		return refused, errors.New("the payment was refused")
+	case got.ChargeID == "" || got.code != http.StatusCreated:
+		// Any other rejection, such as 401, does not show whether an earlier try has paid.
+		return unknown, errors.New("the result is unknown")
+	}
+	charge, err := poll(ctx, got.ChargeID)
 	if err != nil {
 		return unknown, err
 	}
-	if got.status == http.StatusCreated {
-		// The response has whatever the buyer needs in order to pay, such as a link or a QR code.
-		fmt.Fprintf(os.Stderr, "charge: %s\n", got.body)
-		var made charge
-		if err := json.Unmarshal(got.body, &made); err != nil {
-			return unknown, err
-		}
-		return c.outcome(ctx, made.ChargeID)
+	if charge.Status == "failed" {
+		return refused, errors.New("the charge failed")
 	}
-	err = fmt.Errorf("%d: %s", got.status, got.body)
-	if retry := got.retry(); retry == "new_key" || retry == "never" || (fresh && got.earlier == 0) {
-		return refused, err
-	}
-	// This try was refused before its key was checked, for example with 401. An earlier try may still have paid.
-	return unknown, err
+	fmt.Println(string(charge.body))
+	return paid, nil
 }
 
 func run() (int, error) {
 	words := append(os.Args[1:], "alipay")
-	apiKey := os.Getenv("PAYONCE_API_KEY")
 	budget, err := strconv.Atoi(cmp.Or(os.Getenv("PAYONCE_BUDGET"), "300"))
 	form := regexp.MustCompile(`^[A-Za-z0-9_-]{1,64} [1-9][0-9]{0,14} [A-Z]{3} [a-z0-9]+( alipay)?$`)
-	if err != nil || apiKey == "" || len(words) < 4 || !form.MatchString(strings.Join(words, " ")) {
+	if err != nil || os.Getenv("PAYONCE_API_KEY") == "" || len(words) < 4 || !form.MatchString(strings.Join(words, " ")) {
 		return usage, errors.New("usage: PAYONCE_API_KEY=... pay ORDER AMOUNT CURRENCY [PROVIDER]")
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(budget)*time.Second)
 	defer cancel()
-	c := client{url: cmp.Or(os.Getenv("PAYONCE_URL"), "http://127.0.0.1:8080"), apiKey: apiKey}
-	// Do not follow redirects, so that the API key is never sent to another address.
-	c.http.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return c.pay(ctx, words[0], json.Number(words[1]), words[2], words[3])
+	return pay(ctx, words[0], json.Number(words[1]), words[2], words[3])
 }
 
 func main() {

@@ -17,7 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/rig/process"
 )
 
-// The commands of docs/client.md run at each provider, and must print what the page shows.
+// The commands of docs/reference/client.md run at each provider, and must print what the page shows.
 func TestClientGuide(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, checkout{})
@@ -25,7 +25,7 @@ func TestClientGuide(t *testing.T) {
 		w.run(provider, func(t *testing.T) {
 			g := guide{&buyer{world: w}, provider}
 			before := len(w.simulator.Ledger())
-			g.follow("Charging an order")
+			g.follow("Running the examples")
 			old := g.readOffer("42")
 			g.follow("When the cart changes")
 			passSecond()
@@ -56,7 +56,7 @@ func TestClientGuide(t *testing.T) {
 	}
 }
 
-// guide is a reader of docs/client.md who uses one provider.
+// guide is a reader of docs/reference/client.md who uses one provider.
 type guide struct {
 	*buyer
 	provider string
@@ -67,14 +67,14 @@ func (g guide) name(number string) string { return g.provider + "-" + number }
 
 // follow runs one section's commands.
 func (g guide) follow(heading string) {
-	page := readPage(g.t, "docs/client.md")
+	page := readPage(g.t, "docs/reference/client.md")
 	_, section, found := strings.Cut(page, "\n## "+heading+"\n")
 	require.True(g.t, found, heading)
 	section, _, _ = strings.Cut(section, "\n## ")
 	section = "```sh\n" + regexp.MustCompile(`(?m)^api\(\).*\n`).FindString(page) + "```\n" + section
 	section = strings.NewReplacer(
 		"http://127.0.0.1:8080", g.address, "sk_dev_payonce", apiKey, "order-4", g.name("4"),
-		"pay-43", g.name("pay"), "7c9e6679", g.provider, "teapot", g.name("teapot"),
+		"pay-43", g.name("pay"), "teapot", g.name("teapot"),
 		`"provider":"alipay",…`, `"provider":"`+g.provider+`",…`, `"provider":"alipay"`, nameProvider(g.provider),
 	).Replace(section)
 	file := filepath.Join(g.t.TempDir(), "section.md")
