@@ -255,7 +255,8 @@ func TestWeChatWithCertificatesOnly(t *testing.T) {
 	delete(settings, "PAYONCE_WECHAT_PUBLIC_KEY")
 	delete(settings, "PAYONCE_WECHAT_PUBLIC_KEY_ID")
 	_, err := providers.Configured(environment(settings), nil)
-	require.ErrorContains(t, err, "PAYONCE_WECHAT_PUBLIC_KEY_FILE is needed")
+	require.ErrorContains(t, err, "PAYONCE_WECHAT_PUBLIC_KEY")
+	require.ErrorContains(t, err, "PAYONCE_WECHAT_CERTIFICATES_ONLY")
 	settings["PAYONCE_WECHAT_CERTIFICATES_ONLY"] = "yes"
 	_, err = providers.Configured(environment(settings), nil)
 	require.ErrorContains(t, err, "neither true nor false")

@@ -68,6 +68,7 @@ func newFromSettings(settings *psp.Settings, client *http.Client) (psp.Provider,
 		PrivateKey:       settings.Secret("private_key"),
 		Cert:             settings.OptionalSecret("cert"),
 		CertSerial:       settings.Text("cert_serial"),
+		PublicKey:        settings.OptionalSecret("public_key"), // If it is missing, New names the alternative.
 		PublicKeyID:      settings.Text("public_key_id"),
 		CertificatesOnly: settings.Flag("certificates_only"),
 		RefundFrom:       settings.Text("refund_from"),
@@ -75,11 +76,6 @@ func newFromSettings(settings *psp.Settings, client *http.Client) (psp.Provider,
 		BackupURL:        settings.Text("backup_url"),
 		NotifyURL:        settings.Text("notify_url"),
 	}
-	readPublicKey := settings.Secret
-	if config.CertificatesOnly {
-		readPublicKey = settings.OptionalSecret
-	}
-	config.PublicKey = readPublicKey("public_key")
 	if err := settings.Err(); err != nil {
 		return nil, err
 	}
