@@ -67,7 +67,7 @@ func requireLargeUpload(t *testing.T, browser apiclient.Client) {
 	require.NoError(t, err)
 	report := "balance_transaction_id,created,currency,gross,fee,reporting_category,payment_intent_id,description\n"
 	for line := range 1500 {
-		report += fmt.Sprintf("txn_%d,2025-11-18 09:20:11,usd,-1.00,0.00,fee,,%s\n", line, strings.Repeat("x", 950))
+		report += fmt.Sprintf("txn_%d,2025-11-18 09:20:11,usd,-1.00,0.00,fee,,%s\n", line, strings.Repeat("x", 960))
 	}
 	require.Greater(t, len(report), 1_500_000)
 	_, err = io.WriteString(file, report)
