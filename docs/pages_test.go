@@ -78,6 +78,21 @@ func TestLinks(t *testing.T) {
 	requireLinks(t, pages(t))
 }
 
+// Programs of earlier releases stay in use, so the addresses in their messages must keep working.
+func TestAddressesThatReleasesPrint(t *testing.T) {
+	t.Parallel()
+	list, err := os.ReadFile("testdata/printed-addresses.txt")
+	require.NoError(t, err)
+	addresses := regexp.MustCompile(`(?m)^\w.*`).FindAllString(string(list), -1)
+	require.Greater(t, len(addresses), 100)
+	for _, address := range addresses {
+		file, anchor, _ := strings.Cut(address, "#")
+		page, err := os.ReadFile(filepath.Join("..", file))
+		require.NoError(t, err, "a released program prints %s", address)
+		require.True(t, anchor == "" || anchors(string(page))[anchor], "a released program prints %s", address)
+	}
+}
+
 // A release archive has only a part of the repository. Its links to the rest must name files of the release's tag.
 func TestLinksOfTheReleaseArchive(t *testing.T) {
 	t.Parallel()
