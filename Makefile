@@ -23,7 +23,7 @@ run: ## Start database, PSP simulator and server, and print a curl line to try
 	@scripts/run.sh
 
 .PHONY: demo
-demo: ## Show in a minute what happens without the guard, and with it
+demo: ## Compare a naive shop with the payment API, in a minute
 	@scripts/run.sh demo
 
 .PHONY: shop

@@ -16,14 +16,14 @@ func newDemo() *cobra.Command {
 	var options demo.Options
 	cmd := &cobra.Command{
 		Use:   "demo",
-		Short: "Show in a minute what happens without the guard, and with it",
-		Long: `Lets the same customers buy through the same faults twice: first from a shop
-without a guard, then from payonce. Both are processes of their own, which are
+		Short: "Compare a naive shop with the payment API, in a minute",
+		Long: `Lets the same customers buy through the same faults from two programs: a naive
+shop that makes a new order for each request, and the payment API. Both are
 killed with -9 in the middle of a charge; the providers are simulated over their
 real protocols. Then it counts what is in the providers' ledger, the database and
 the customers' mailbox.
 
-Exits with an error when the guarded side charged anybody twice, or lost a
+Exits with an error when the payment API charged anybody twice, or lost a
 payment, or anything else came out wrong.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -1,5 +1,6 @@
-// Package demo shows what payonce is for. It runs the same customers and faults first against a shop without a guard
-// and then against payonce. It compares the payments that the simulated providers recorded in each run.
+// Package demo shows what payonce is for. It runs the same customers and faults against two programs: a naive shop
+// that makes a new order for each request, and the payment API. It compares the payments that the simulated providers
+// recorded in each run.
 package demo
 
 import (
@@ -33,19 +34,19 @@ type Options struct {
 	Seed uint64
 	// Progress gets a line for each customer.
 	Progress io.Writer
-	// tamper is SQL that a test uses to break payonce's database before the run with the guard. The test then expects
+	// tamper is SQL that a test uses to break payonce's database before the payment API's run. The test then expects
 	// the demo to report an incorrect result.
 	tamper string
 }
 
-// Result is the outcome of the runs with and without the guard.
+// Result is the outcome of the two runs. Unguarded is that of the naive shop, and Guarded that of the payment API.
 type Result struct {
 	Seed      uint64   `json:"seed"`
 	Seconds   float64  `json:"seconds"`
 	Unguarded Tally    `json:"without_the_guard"`
 	Guarded   Tally    `json:"with_the_guard"`
 	Broken    []string `json:"broken"`
-	// Statements summarize the providers' daily statements for the run with the guard.
+	// Statements summarize the providers' daily statements for the payment API's run.
 	Statements []Statement `json:"statements"`
 }
 
@@ -172,14 +173,14 @@ func execute(ctx context.Context, databaseURL, sql string) error {
 	return err
 }
 
-// Table prints the results without and with the guard, side by side.
+// Table prints the results of both programs, side by side.
 func (r Result) Table(out io.Writer) error {
 	var problems []error
 	line := func(name string, unguarded, guarded any) {
 		_, err := fmt.Fprintf(out, "%-22s %18v %16v\n", name, unguarded, guarded)
 		problems = append(problems, err)
 	}
-	line("", "without the guard", "with the guard")
+	line("", unguardedSide.name, guardedSide.name)
 	for _, row := range []struct {
 		name               string
 		unguarded, guarded int

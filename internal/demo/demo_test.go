@@ -46,9 +46,12 @@ func TestTheGuardHoldsWhereTheOtherShopFails(t *testing.T) {
 
 	var table bytes.Buffer
 	require.NoError(t, result.Table(&table))
+	const heading = `^ +naive shop +payment API\n`
+	require.Regexp(t, heading, table.String())
 	require.Regexp(t, `(?m)^double charges +\d+ +0$`, table.String())
 	for _, readme := range []string{"../../README.md", "../../README.zh-CN.md"} {
 		require.Equal(t, rightColumn(table.String()), rightColumn(shown(t, readme)), readme)
+		require.Regexp(t, heading, shown(t, readme))
 	}
 
 	conn, err := pgx.Connect(t.Context(), options.DatabaseURL)
@@ -72,7 +75,7 @@ func shown(t *testing.T, readme string) string {
 
 var requests = regexp.MustCompile(`(?m)^requests .*$`)
 
-// rightColumn returns each row's name and its value in the column "with the guard". It omits the request count, which
+// rightColumn returns each row's name and its value in the column "payment API". It omits the request count, which
 // depends on how long a customer has to wait.
 func rightColumn(table string) []string {
 	var lines []string

@@ -26,12 +26,12 @@ type side struct {
 
 var (
 	unguardedSide = side{
-		name: "without the guard", command: []string{"unguarded"},
+		name: "naive shop", command: []string{"unguarded"},
 		ordersSQL: "SELECT order_id, reference, status = 'paid' FROM unguarded.orders",
 		stockSQL:  "SELECT on_hand FROM unguarded.inventory WHERE sku = $1",
 	}
 	guardedSide = side{
-		name: "with the guard",
+		name: "payment API",
 		// The demo kills the server during a charge, and must then wait for that charge's lease to expire. 12s is the
 		// shortest lease that the server accepts with this provider deadline.
 		command: []string{"serve", "--lease", "12s", "--provider-deadline", "2s"},
@@ -47,17 +47,17 @@ const (
 	sku   = "tea"
 	stock = 1000
 
-	// requestTimeout is longer than one charge takes, with or without the guard. patience limits how long a customer
+	// requestTimeout is longer than one charge takes on either side. patience limits how long a customer
 	// keeps retrying.
 	requestTimeout = 15 * time.Second
 	patience       = 40 * time.Second
 	// calmFor is how long a run's Tally must stay unchanged before it counts as final. settleWithin is how long the
-	// run with the guard may take to reach a correct Tally.
+	// payment API may take to reach a correct Tally.
 	calmFor      = 2 * time.Second
 	settleWithin = 30 * time.Second
 )
 
-// trial is one run of the demo, with or without the guard. It holds that run's test environment and customers.
+// trial is the run of one side. It holds that run's test environment and customers.
 type trial struct {
 	side
 	*Demo
@@ -261,7 +261,7 @@ func (p *trial) settle(ctx context.Context) (Tally, error) {
 		if tally != last {
 			last, since = tally, time.Now()
 		}
-		// With the guard, an incorrect tally may still become correct, so keep waiting for up to settleWithin. A
+		// The payment API's tally may still become correct, so keep waiting for up to settleWithin. A
 		// double charge is the exception, because waiting cannot undo it.
 		expected := p.name != guardedSide.name || len(tally.Broken()) == 0 || tally.DoubleCharges > 0
 		if time.Since(since) > calmFor && (expected || time.Since(started) > settleWithin) {
