@@ -20,7 +20,7 @@ import (
 // listReadsThatNeverWait returns the routes that the manual names as exceptions to the wait for the standby.
 func listReadsThatNeverWait(t *testing.T) (routes []string) {
 	t.Helper()
-	page, err := os.ReadFile("../../../docs/failover.md")
+	page, err := os.ReadFile("../../../docs/limits.md")
 	require.NoError(t, err)
 	exceptions := regexp.MustCompile(`(?s)\n## Synchronous standby\n.*?exceptions:\n\n(.*?)\n\n`).FindSubmatch(page)
 	require.NotNil(t, exceptions, "the section on the synchronous standby has no list of exceptions")
