@@ -127,7 +127,7 @@ func (m Migrator) Finish(ctx context.Context) (err error) {
 // process that finished first.
 const restoreStatistics = `DO $do$
 BEGIN
-    PERFORM pg_catalog.pg_advisory_xact_lock(` + migrationLock + `);
+    PERFORM ` + takeMigrationLock + `;
     IF (SELECT pg_catalog.bool_and(s.attname <> 'status') FROM pg_catalog.pg_stats AS s
          WHERE s.schemaname = 'payments' AND s.tablename = 'orders') THEN
         ANALYZE payments.orders, payments.movements;
@@ -162,7 +162,7 @@ func rejectForeignSchemas(ctx context.Context, conn *pgx.Conn) error {
 func openTern(ctx context.Context, conn *pgx.Conn) (tern *migrate.Migrator, err error) {
 	err = pgx.BeginTxFunc(ctx, conn, upgradeOptions, func(tx pgx.Tx) error {
 		// Lock before reading the version table, or this would deadlock with an upgrade that alters that table.
-		if err := execAll(ctx, conn, "SELECT pg_catalog.pg_advisory_xact_lock("+migrationLock+")"); err != nil {
+		if err := execAll(ctx, conn, "SELECT "+takeMigrationLock); err != nil {
 			return err
 		}
 		if err := rejectForeignSchemas(ctx, conn); err != nil {
@@ -245,12 +245,15 @@ const (
 // migrationLock is the advisory lock that tern and `payonce sql` take too.
 const migrationLock = "9628173550095224"
 
+// takeMigrationLock waits for migrationLock, and holds it until the transaction ends.
+const takeMigrationLock = "pg_catalog.pg_advisory_xact_lock(" + migrationLock + ")"
+
 // begin starts each migration transaction. It takes migrationLock, and limits the wait for any other lock. It also
 // switches to the schema's owner: functions run as their owner, so a superuser's upgrade must leave all tables and
 // functions, including new ones, with that owner.
 const begin = `
 SELECT pg_catalog.set_config('citus.multi_shard_modify_mode', 'sequential', true); -- or Citus refuses
-SELECT pg_catalog.pg_advisory_xact_lock(` + migrationLock + `);
+SELECT ` + takeMigrationLock + `;
 SET LOCAL lock_timeout = '1s';
 SET LOCAL payonce.grantee = 'payonce_app';
 DO $do$
