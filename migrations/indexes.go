@@ -56,7 +56,7 @@ SELECT l.pid::bigint
 
 // ErrPooled is the error of a server that cannot take indexLock.
 var ErrPooled = errors.New("indexes are missing, and a server behind a pooler does not build them: " +
-	"run `payonce migrate` over a direct connection")
+	"run `payonce migrate` directly or through a session pooler")
 
 var indexStatement = regexp.MustCompile(`^(CREATE|DROP) INDEX CONCURRENTLY (?:\w+\.)?(\w+)`)
 

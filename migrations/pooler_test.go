@@ -87,7 +87,7 @@ func TestAFailedStartLeavesNoLockInAPooler(t *testing.T) {
 	p.requireCleanSessions()
 }
 
-// The manual asks for a direct connection, but the command has always worked through a pooler.
+// The manual advises against a transaction pooler, but the command has always worked through one.
 func TestTheCommandBuildsIndexesThroughAPooler(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.Unused(t).Conn(t)

@@ -1,12 +1,11 @@
 # Migrates the schema to the version of this image. Run it before deploying the server of that version. A Job cannot be
-# changed, so delete the previous Job first.
+# changed, so delete the previous Job first. It has no deadline, because an index build waits for a running backup.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: payonce-migrate
 spec:
   backoffLimit: 3
-  activeDeadlineSeconds: 600
   template:
     metadata:
       labels: {app: payonce-migrate}
