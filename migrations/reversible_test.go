@@ -15,9 +15,11 @@ import (
 	"github.com/payonce/payonce/tests/upgrade"
 )
 
-// isReversible is what the changelog says of the coming release: that the last release's functions can be brought back.
-// If you need a migration, set it to false and correct the changelog.
+// isReversible is what the changelog says of the coming release: that each release with the newest schema version can
+// bring its functions back. If you need a migration, set it to false and correct the changelog.
 const isReversible = true
+
+var lastRelease = upgrade.Releases[len(upgrade.Releases)-1]
 
 // describeInterface lists what the last release's install and servers rely on. A line's subject ends at " = ".
 const describeInterface = `
@@ -41,16 +43,17 @@ SELECT 'kinds of case = ' || string_agg(k, ' ' ORDER BY k) FROM unnest(payments.
 UNION ALL
 SELECT 'schema version = ' || version FROM public.payonce_schema_version
 UNION ALL
--- The migrate of 0.9.0 refuses a newer guard. Those of later releases keep it, so this line can go with 0.9.0.
+-- The migrate of 0.9.0 refuses a newer guard. Those of later releases keep it, so the next migration ends this rule.
 SELECT 'guard version = ' || guard.version()`
 
-// findObstacles upgrades the last release's database with the given functions. It returns the subjects whose change
-// would make a rollback fail, or would stop the last release's servers after it.
-func findObstacles(t *testing.T, functions fs.FS) (subjects []string) {
+// findObstacles upgrades a release's database with the given functions. It returns the subjects whose change
+// would make a rollback fail, or would stop that release's servers after it.
+func findObstacles(t *testing.T, release upgrade.Release, functions fs.FS) (subjects []string) {
 	db := pgtest.Empty(t)
-	require.NoError(t, upgrade.Releases[len(upgrade.Releases)-1].Restore(t.Context(), db.Conn(t)))
+	require.NoError(t, release.Restore(t.Context(), db.Conn(t)))
 	conn := db.Conn(t)
 	before, released := listTexts(t, conn, describeInterface), inspect(t, conn)
+	require.Equal(t, migrations.Installed{Schema: int32(release.Schema), Revision: release.Revision}, released)
 	require.NoError(t, migrations.ApplyFiles(t.Context(), conn, migrations.Files, functions))
 	require.Greater(t, inspect(t, conn).Revision, released.Revision, "raise the revision in get_installation.sql")
 	after := listTexts(t, conn, describeInterface)
@@ -72,11 +75,16 @@ func inspect(t *testing.T, conn *pgx.Conn) migrations.Installed {
 
 func TestTheComingReleaseCanBeRolledBack(t *testing.T) {
 	t.Parallel()
-	obstacles := findObstacles(t, sql.Files)
-	if isReversible {
-		require.Empty(t, obstacles, `see "Keeping a release reversible" in the contributor's guide`)
-	} else {
-		require.Contains(t, obstacles, "schema version", "only a migration makes the last release refuse --rollback")
+	for _, release := range upgrade.Releases {
+		if release.Schema != lastRelease.Schema {
+			continue
+		}
+		obstacles := findObstacles(t, release, sql.Files)
+		if isReversible {
+			require.Empty(t, obstacles, `%s: see "Keeping a release reversible" in the guide`, release.Name())
+		} else {
+			require.Contains(t, obstacles, "schema version", "only a migration makes a release refuse --rollback")
+		}
 	}
 }
 
@@ -97,7 +105,7 @@ func TestChangesThatPreventARollbackAreFound(t *testing.T) {
 	edit("payments/installation/record_policy.sql", "CREATE OR REPLACE FUNCTION payments.record_policy(p_policy jsonb)\n"+
 		"RETURNS boolean", "DROP FUNCTION payments.record_policy;\n"+
 		"CREATE OR REPLACE FUNCTION payments.record_policy(p_policy jsonb)\nRETURNS text")
-	require.Subset(t, findObstacles(t, functions), []string{
+	require.Subset(t, findObstacles(t, lastRelease, functions), []string{
 		"function payments.start_charge", "function payments.advance_counters", "function payments.record_policy",
 		"kinds of case", "triggers",
 	})

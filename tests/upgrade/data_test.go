@@ -138,6 +138,12 @@ var columnsSince36 = map[string]string{
 	"payments.orders WHERE NOT uneventful":                                  "order_id, lane",
 }
 
+// columnsSinceRevision1 is like columnsSince18, for dumps of 0.10.0 or later.
+var columnsSinceRevision1 = map[string]string{
+	"payments.cases WHERE kind = 'refund_failed' AND order_id = 'refused-for-good'":      "case_id, detail",
+	"payments.cases WHERE kind = 'paid_after_close' AND detail ->> 'cause' = 'refunded'": "case_id, detail",
+}
+
 // listKeptColumns returns the entries of the columnsSince maps that apply to a release.
 func listKeptColumns(release Release) map[string]string {
 	kept := map[string]string{}
@@ -149,6 +155,9 @@ func listKeptColumns(release Release) map[string]string {
 		if release.Schema >= schema {
 			maps.Copy(kept, columns)
 		}
+	}
+	if release.Revision >= 1 {
+		maps.Copy(kept, columnsSinceRevision1)
 	}
 	if release.Schema > 32 { // Only 0.8.0 gave a charge's reference to another.
 		delete(kept, "payments.movements WHERE unused AND number = movement_id")

@@ -82,8 +82,8 @@ func TestRollbackOfALaterRelease(t *testing.T) {
 
 func rollBackALaterRelease(t *testing.T, db *pgtest.DB, firstFlags ...string) {
 	d := deployLaterRelease(t, db, "", firstFlags...)
-	require.Contains(t, d.runPrinted("rollback", d.released), "rolled the payment functions back")
-	require.Contains(t, d.runPrinted("rollback", d.released), "nothing to roll back")
+	require.Contains(t, d.runPrinted("rollback"), "rolled the payment functions back")
+	require.Contains(t, d.runPrinted("rollback"), "nothing to roll back")
 	d.requireRolledBack()
 	d.upgradeAgain()
 }

@@ -14,7 +14,6 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -30,6 +29,7 @@ import (
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
+	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 // TestPromises checks that this version still has every public name of each release, such as its commands, flags, SQL
@@ -38,14 +38,14 @@ func TestPromises(t *testing.T) {
 	program, err := testenv.Build(t.Context(), folder(t))
 	require.NoError(t, err)
 	commands, reads := listCommands(t, program), findVariables(t, program)
-	forEachRelease(t, Releases, func(t *testing.T, release Release) {
+	forEachRelease(t, listReleasesToRun(tier.Includes), func(t *testing.T, release Release) {
 		checkPromises(t, release, promises(t, release, program, commands), reads)
 	})
 }
 
 func checkPromises(t *testing.T, release Release, kept []string, reads func(variable string) bool) {
 	promised := readNames(t)
-	maps.DeleteFunc(promised, func(_ string, schemas []string) bool { return !slices.Contains(schemas, strconv.Itoa(release.Schema)) })
+	maps.DeleteFunc(promised, func(_ string, ids []string) bool { return !slices.Contains(ids, release.formatID()) })
 	require.Greater(t, len(promised), 1000)
 	var broken []string
 	for _, promise := range slices.Sorted(maps.Keys(promised)) {
@@ -63,7 +63,7 @@ func checkPromises(t *testing.T, release Release, kept []string, reads func(vari
 }
 
 // namesFile lists the commands, flags, JSON fields and other public names that payonce's releases have had. Each line
-// has a list of releases (as schema versions), a tab, and a name that was seen in those releases:
+// has a list of releases (see formatID), a tab, and a name that was seen in those releases:
 //
 //	3,7,12,18,26	command payonce apikey
 //
@@ -279,6 +279,7 @@ func (f facts) objects(t *testing.T, program, url string) {
 		"statement show 2027-01-02", "orders show refused", "orders show refused-blocked", "orders show passed-on",
 		"keys list --state released", "keys find released",
 		"statement show 2027-01-03", "orders show held", "orders show held-delivered", "orders list --state owed",
+		"statement show 2027-01-04", "orders show refused-for-good",
 	} {
 		args := append(strings.Fields(command), "--json")
 		if args[0] == "statement" {

@@ -100,6 +100,23 @@ func (r *recorder) makeOversoldOrder() {
 	r.poll(orderCall("oversold"), http.StatusOK, `"undeliverable_reason":"oversold"`)
 }
 
+// makeOwedBuyers leaves a refused order whose refund can never be made, and a late payment of which the provider has
+// refunded an unknown part.
+func (r *recorder) makeOwedBuyers() {
+	r.pay("refused-for-good", "stripe")
+	r.control("/faults", `{"provider":"stripe","op":"refund","fault":"decline","code":"charge_not_refundable"}`)
+	r.refuse("refused-for-good")
+	r.awaitMovements("order_id = 'refused-for-good' AND failure_code = 'charge_not_refundable'", 1)
+
+	r.holdBuyer("late-refunded")
+	r.send(chargeCall("late-refunded", "wechat"), http.StatusCreated)
+	cancel := call{Method: http.MethodPost, Path: "/v1/orders/late-refunded/cancel", Key: "cancel-late-refunded"}
+	r.poll(cancel, http.StatusOK, `"closed"`)
+	r.exec(`SELECT payments.record_evidence(merchant, order_id, movement_id, jsonb_build_object(
+		'result', 'succeeded', 'trade_no', 't-late-refunded', 'mark', movement_id, 'paid_at', now(), 'refunded', true))
+		FROM payments.movements WHERE order_id = 'late-refunded'`)
+}
+
 // leaveDueRefusals leaves one refusal before its first try, and one before its second. Stop the server first.
 func (r *recorder) leaveDueRefusals() {
 	r.exec(`SELECT payments.refuse_order('shop', 'refused-waiting');

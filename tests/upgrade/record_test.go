@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -73,6 +72,7 @@ func TestRecordData(t *testing.T) {
 	r.makeUndeliverableOrders()
 	r.makeHeldOrders()
 	r.makeOversoldOrder()
+	r.makeOwedBuyers()
 	r.makeSlowPayments()
 	r.crashWithWorkInFlight(server)
 	for _, key := range []string{"charge-given-up", "refund-given-up-1"} {
@@ -131,7 +131,7 @@ func TestRecordNames(t *testing.T) {
 	}
 	listed := readNames(t)
 	for _, name := range names {
-		listed[name] = slices.Compact(append(listed[name], strconv.Itoa(release.Schema)))
+		listed[name] = slices.Compact(append(listed[name], release.formatID()))
 	}
 	var lines []byte
 	for _, name := range slices.Sorted(maps.Keys(listed)) {

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -20,6 +21,8 @@ import (
 type Release struct {
 	Commit string
 	Schema int
+	// Revision is that of the payment functions. It tells releases with the same schema version apart.
+	Revision int
 }
 
 // Releases lists the released versions, oldest first.
@@ -33,13 +36,22 @@ var Releases = []Release{
 	{Commit: "687f9d1008b7ee7712fed9dd793ee70b11d85074", Schema: 29},
 	{Commit: "91e15ee46b95e02e03fe505e02fec3f379168c33", Schema: 32},
 	{Commit: "242350813508cf39ba65300baeff8d3d0331fde1", Schema: 36},
+	{Commit: "7fd44f9ee7a9acab84a90947930065aad58caf77", Schema: 36, Revision: 1},
 }
 
 //go:embed testdata/*.gz
 var records embed.FS
 
 // Name identifies the release in file and test names.
-func (r Release) Name() string { return fmt.Sprintf("schema%d", r.Schema) }
+func (r Release) Name() string { return "schema" + r.formatID() }
+
+// formatID returns the schema version, followed by the revision if there is one, as in 36r1.
+func (r Release) formatID() string {
+	if r.Revision == 0 {
+		return strconv.Itoa(r.Schema)
+	}
+	return fmt.Sprintf("%dr%d", r.Schema, r.Revision)
+}
 
 func (r Release) file(extension string) string {
 	return "testdata/" + r.Name() + "." + extension + ".gz"

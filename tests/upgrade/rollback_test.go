@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -26,30 +27,31 @@ func TestRollbackToTheLastRelease(t *testing.T) {
 }
 
 func rollBackToTheLastRelease(t *testing.T, db *pgtest.DB, firstFlags ...string) {
-	released := releasedProgram(t, Releases[len(Releases)-1])
-	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
-	d := startDeployment(t, db, released, servertest.Build(t))
-
+	d := deployRelease(t, db, Releases[len(Releases)-1], firstFlags...)
 	d.upgrade()
-	d.restart(0, d.released)
+	d.restart(0, d.released, "--auto-migrate")
+	require.Contains(t, d.running[0].ReadLog(), "the database has a newer release")
+	require.Contains(t, runCommand(t, db, d.released, "migrate"), "a newer release is installed, and was kept")
 	require.Equal(t, d.newFunctions, d.readFunctions())
 	d.handOver(true)
 
-	d.restart(0, d.released, "--auto-migrate")
-	require.Subset(t, d.readFunctions(), d.oldFunctions, "0.9.0 reinstalls its functions")
+	// The manual replaces all servers first. This one was forgotten.
+	require.Contains(t, d.runPrinted("rollback"), "rolled the payment functions back")
+	d.handOver(true)
 	d.restart(1, d.newer)
 	require.Contains(t, d.running[1].ReadLog(), "the database has the functions of an earlier release")
-	require.Equal(t, []string{"functions_old warning"}, d.examine(d.newer))
-	d.handOver(true)
-
-	d.restart(1, d.newer, "--auto-migrate")
-	require.Equal(t, d.newFunctions, d.readFunctions())
 	d.handOver(true)
 
 	d.restart(1, d.released)
-	d.runPrinted("rollback to 0.9.0", d.released)
 	d.requireRolledBack()
 	d.upgradeAgain()
+}
+
+// deployRelease installs a release, which today's program is to replace.
+func deployRelease(t *testing.T, db *pgtest.DB, release Release, firstFlags ...string) *deployment {
+	released := releasedProgram(t, release)
+	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
+	return startDeployment(t, db, released, servertest.Build(t))
 }
 
 // createOwnedDatabase returns an empty database whose URL is that of an owner who is no superuser.
@@ -85,17 +87,37 @@ func (d *deployment) readFunctions() []string {
 		FROM pg_proc AS p WHERE p.pronamespace IN ('guard'::regnamespace, 'payments'::regnamespace) ORDER BY 1`)
 }
 
-// runPrinted runs a command of the manual, with the given program as payonce.
-func (d *deployment) runPrinted(mark, program string) string {
+// tryPrinted runs a command of the manual, in a folder that has both programs and the owner's URL.
+func (d *deployment) tryPrinted(mark string) (string, error) {
 	page, err := os.ReadFile("../../docs/upgrading.md")
 	require.NoError(d.t, err)
-	block := regexp.MustCompile("(?s)<!-- " + mark + " -->\\s*```sh(.*?)```").FindSubmatch(page)
-	require.NotNil(d.t, block, mark)
-	shell := exec.CommandContext(d.t.Context(), "sh", "-ec", `payonce() { "$0" "$@"; }`+string(block[1]), program)
-	shell.Env = append(os.Environ(), "OWNER_DATABASE_URL="+d.db.URL)
+	var script string
+	for _, name := range []string{"connect", mark} {
+		block := regexp.MustCompile("(?s)<!-- " + name + " -->\\s*```sh(.*?)```").FindSubmatch(page)
+		require.NotNil(d.t, block, name)
+		script += string(block[1])
+	}
+	shell := exec.CommandContext(d.t.Context(), "sh", "-ec", script)
+	shell.Dir, shell.Env = d.t.TempDir(), append(os.Environ(), "PAYONCE_DATABASE_URL_FILE=server-url.txt")
+	require.NoError(d.t, os.WriteFile(filepath.Join(shell.Dir, "owner-url.txt"), []byte(d.db.URL+"\n"), 0o600))
+	for name, program := range map[string]string{"new": d.newer, "previous": d.released} {
+		require.NoError(d.t, os.Symlink(filepath.Dir(program), filepath.Join(shell.Dir, name)))
+	}
 	output, err := shell.CombinedOutput()
-	require.NoError(d.t, err, "%s", output)
-	return string(output)
+	return string(output), err
+}
+
+func (d *deployment) runPrinted(mark string) string {
+	output, err := d.tryPrinted(mark)
+	require.NoError(d.t, err, output)
+	return output
+}
+
+// findsOldFunctions runs a doctor of the manual. It always fails here, because the test servers have fsync off.
+func (d *deployment) findsOldFunctions(mark string) bool {
+	output, _ := d.tryPrinted(mark)
+	require.Contains(d.t, output, "fsync", "the doctor has examined the database")
+	return strings.Contains(output, "functions_old")
 }
 
 func (d *deployment) restart(server int, program string, flags ...string) {
@@ -126,7 +148,8 @@ func examine(t *testing.T, db *pgtest.DB, program string) (found []string) {
 
 // upgrade leaves server 0 on the older release.
 func (d *deployment) upgrade() {
-	d.runPrinted("upgrade", d.newer)
+	d.runPrinted("upgrade")
+	require.False(d.t, d.findsOldFunctions("check"))
 	d.newFunctions = d.readFunctions()
 	require.NotEqual(d.t, d.oldFunctions, d.newFunctions)
 	require.Empty(d.t, d.examine(d.newer))
@@ -137,6 +160,7 @@ func (d *deployment) upgrade() {
 // requireRolledBack allows the functions that only the newer release has. They stay, and nothing calls them.
 func (d *deployment) requireRolledBack() {
 	require.Subset(d.t, d.readFunctions(), d.oldFunctions)
+	require.True(d.t, d.findsOldFunctions("confirm"))
 	d.restart(0, d.released)
 	require.Empty(d.t, d.examine(d.released))
 	d.handOver(true)

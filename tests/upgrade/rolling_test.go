@@ -37,10 +37,7 @@ var (
 // migrated their database. You may raise this number, but never above the schema of the previous release.
 const oldestWorkingSchema = 18
 
-// lastSchemaWithoutRevision is that of 0.9.0. The releases up to that one start on no newer schema.
-const lastSchemaWithoutRevision = 36
-
-// listReleasesToRun returns the releases whose programs are built and run. Each change runs only the newest.
+// listReleasesToRun returns the releases for a test that starts programs. Each change runs only the newest.
 func listReleasesToRun(includes func(isForEachChange bool) bool) (selected []Release) {
 	for i, release := range Releases {
 		if includes(i == len(Releases)-1) {
@@ -89,7 +86,8 @@ func rollingRestart(t *testing.T, release Release) {
 	}
 	for i := range r.running {
 		require.NoError(t, r.running[i].Stop())
-		if release.Schema < int(migrations.Newest) && release.Schema <= lastSchemaWithoutRevision {
+		// Releases without a revision start on no newer schema.
+		if release.Schema < int(migrations.Newest) && release.Revision == 0 {
 			require.ErrorContains(t, r.start(i, r.released), "a newer payonce has migrated the database")
 		} else if release == Releases[len(Releases)-1] {
 			require.NoError(t, r.start(i, r.released), "the previous release starts on this one's database")

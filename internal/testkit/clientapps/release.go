@@ -17,6 +17,8 @@ const (
 	PagesRelease = "91e15ee4"
 	// HeldRelease is 0.9.0, which added the case order_held, and no feature to the packages.
 	HeldRelease = "24235081"
+	// FailoverRelease is 0.10.0, whose packages get past a failed database host, and wait for middleware's commit.
+	FailoverRelease = "7fd44f9e"
 )
 
 // extractScript takes a release's Git commit as $0, extracts it into the cache, and prints the folder. It replaces the

@@ -1,4 +1,4 @@
-//go:build slow && unix
+//go:build slow && nightly && unix
 
 package conformance_test
 
@@ -14,7 +14,6 @@ import (
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 	"github.com/payonce/payonce/internal/testkit/ledgerpsp"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
-	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
 var printedCheckouts = map[string]releasedPrograms{
@@ -24,6 +23,10 @@ var printedCheckouts = map[string]releasedPrograms{
 	},
 	"0.9.0": {
 		folder: "released/v0.9.0/", commit: clientapps.HeldRelease,
+		node: "format9.mjs", python: "format9:app", java: "shop.Format9Application",
+	},
+	"0.10.0": { // It printed the same checkouts as 0.9.0.
+		folder: "released/v0.9.0/", commit: clientapps.FailoverRelease,
 		node: "format9.mjs", python: "format9:app", java: "shop.Format9Application",
 	},
 }
@@ -36,10 +39,7 @@ func TestReleasedPages(t *testing.T) {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
 			for version, programs := range printedCheckouts {
-				// The fault matrix runs today's pages for each change, and those of 0.9.0 hardly differ from them.
-				if tier.Includes(version == "0.8.0") {
-					t.Run(version, func(t *testing.T) { programs.checkPages(t, language) })
-				}
+				t.Run(version, func(t *testing.T) { programs.checkPages(t, language) })
 			}
 		})
 	}

@@ -33,12 +33,13 @@ type release struct {
 }
 
 var (
-	current      = release{"current", "", 10}
+	current      = release{"current", "", 11}
 	jobsRelease  = release{"0.6.0", clientapps.JobsRelease, 6}
 	notesRelease = release{"0.7.0", clientapps.NotesRelease, 7}
 	releases     = []release{
 		{"0.4.0", clientapps.RowRelease, 4}, {"0.5.0", clientapps.LockRelease, 5}, jobsRelease, notesRelease,
 		{"0.8.0", clientapps.PagesRelease, 8}, {"0.9.0", clientapps.HeldRelease, 9},
+		{"0.10.0", clientapps.FailoverRelease, 10},
 	}
 )
 

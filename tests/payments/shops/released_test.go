@@ -107,17 +107,19 @@ func (releasedCheckout) look(b *buyer) apiclient.Response {
 	return b.browser.Get(b.t.Context(), b.path)
 }
 
-// The shops of 0.8.0 and 0.9.0 run unchanged against today's server. Each step runs with all four providers.
+// The shops of 0.8.0 and later run unchanged against today's server. Each step runs with all four providers.
 func TestReleasedShopsShipOnceOrRefund(t *testing.T) {
 	t.Parallel()
 	shops := map[string]program{
-		"0.8.0/tutorial": releasedTutorial{commit: clientapps.PagesRelease},
-		"0.8.0/checkout": releasedCheckout{commit: clientapps.PagesRelease},
-		"0.9.0/tutorial": releasedTutorial{commit: clientapps.HeldRelease},
-		"0.9.0/checkout": releasedCheckout{commit: clientapps.HeldRelease},
+		"0.8.0/tutorial":  releasedTutorial{commit: clientapps.PagesRelease},
+		"0.8.0/checkout":  releasedCheckout{commit: clientapps.PagesRelease},
+		"0.9.0/tutorial":  releasedTutorial{commit: clientapps.HeldRelease},
+		"0.9.0/checkout":  releasedCheckout{commit: clientapps.HeldRelease},
+		"0.10.0/tutorial": releasedTutorial{commit: clientapps.FailoverRelease},
+		"0.10.0/checkout": releasedCheckout{commit: clientapps.FailoverRelease},
 	}
 	for name, shop := range shops {
-		if !tier.Includes(strings.HasPrefix(name, "0.9.0")) {
+		if !tier.Includes(strings.HasPrefix(name, "0.10.0")) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
