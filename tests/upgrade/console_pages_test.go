@@ -23,7 +23,7 @@ var consoleAddresses = []string{
 	" ", "/live ", "/upkeep ", "/in-doubt ", "/keys/apply ",
 	"/orders running",
 	"/orders?state=closed too-late",
-	"/orders?state=owed late-refunded",
+	"/orders?state=owed refused-for-good",
 	"/orders?state=refunded&format=csv repaid",
 	"/payments?provider=wechat parted",
 	"/payments?merchant=teahouse listed",
