@@ -27,6 +27,9 @@ const (
 	resetPause = 5 * time.Second
 )
 
+// firstAnnouncement is the key under which a connection keeps what was announced when it opened.
+const firstAnnouncement = "payonce.announcement"
+
 // failover leads a pool's connections to the host that works.
 type failover struct {
 	// config is the pool's configuration without these hooks.
@@ -97,6 +100,7 @@ func (f *failover) watchConnection(config *pgx.ConnConfig) {
 	dial := config.DialFunc
 	config.AfterConnect = func(_ context.Context, conn *pgconn.PgConn) error {
 		opened = conn
+		conn.CustomData()[firstAnnouncement] = readAnnouncement(conn)
 		f.unanswered.Store(0)
 		return nil
 	}
@@ -117,8 +121,9 @@ func (f *failover) watchConnection(config *pgx.ConnConfig) {
 	}
 }
 
-// watchForReadOnly makes the pool leave a host that no longer takes writes. A failed write shows that. So does the
-// server's announcement, which an unready server needs, because it gets no requests that could fail.
+// watchForReadOnly makes the pool leave a host that no longer takes writes. A failed write shows that. So does a new
+// announcement, which an unready server needs, because it gets no requests that could fail. A connection's first
+// announcement does not count, because the connection has just been found to take writes.
 func (f *failover) watchForReadOnly(config *pgxpool.Config) {
 	stays, prepare := config.ConnConfig.OnPgError, config.PrepareConn
 	config.ConnConfig.OnPgError = func(conn *pgconn.PgConn, err *pgconn.PgError) bool {
@@ -128,7 +133,8 @@ func (f *failover) watchForReadOnly(config *pgxpool.Config) {
 		return stays(conn, err)
 	}
 	config.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
-		if isReadOnly(conn.PgConn()) {
+		now := readAnnouncement(conn.PgConn())
+		if !now.takesWrites() && now != conn.PgConn().CustomData()[firstAnnouncement] {
 			f.leaveHost(ctx)
 		}
 		return prepare(ctx, conn)

@@ -5,6 +5,7 @@ package postgres_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/url"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
@@ -109,6 +111,37 @@ func TestOnlyTheFirstConnectionWaitsForASilentHost(t *testing.T) {
 	pool.Reset() // as when the connections expire
 	fill(t, pool)
 	require.Equal(t, tried, a.connections.Load())
+}
+
+// PgBouncer keeps announcing the read-only status that its first server connection had.
+func TestAStaleAnnouncementIsIgnored(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Unused(t)
+	owner, silent := db.Conn(t), startHost(t, db, func() {})
+	silent.SwitchOff()
+	pooler, err := pgx.ParseConfig(db.URL)
+	require.NoError(t, err)
+	alter := "ALTER DATABASE " + pooler.Database
+	pgtest.RunScript(t, owner, alter+" SET default_transaction_read_only = on")
+	pgtest.PgBouncer(t, pooler, "")
+	pgtest.RunScript(t, owner, alter+` RESET ALL; SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
+		WHERE datname = current_database() AND pid <> pg_backend_pid()`)
+	host, port, _ := strings.Cut(silent.Address(), ":")
+	url := fmt.Sprintf("host=%s,%s port=%s,%d dbname=%s user=%s default_query_exec_mode=exec",
+		host, pooler.Host, port, pooler.Port, pooler.Database, pooler.User)
+	conn, err := postgres.Connect(soon(t), url)
+	require.NoError(t, err)
+	require.Equal(t, "on", conn.PgConn().ParameterStatus("default_transaction_read_only"))
+	require.NoError(t, conn.Close(t.Context()))
+
+	tried := silent.connections.Load()
+	pool := openServerPool(t, url, func(*pgxpool.Config) {})
+	fill(t, pool)
+	for range 25 {
+		awaitWrites(t, pool)
+	}
+	require.EqualValues(t, 4, pool.Stat().NewConnsCount(), "the pool keeps its connections")
+	require.Equal(t, tried, silent.connections.Load(), "the host that takes writes is remembered")
 }
 
 func TestAFullPoolGetsPastAHostThatWasSwitchedOff(t *testing.T) {

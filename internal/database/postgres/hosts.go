@@ -81,18 +81,26 @@ func prefersStandby(config *pgx.ConnConfig) bool {
 		reflect.ValueOf(pgconn.ValidateConnectTargetSessionAttrsPreferStandby).Pointer()
 }
 
-// isReadOnly reports what the server last announced on this connection. It sends nothing.
-func isReadOnly(conn *pgconn.PgConn) bool {
-	return conn.ParameterStatus("default_transaction_read_only") == "on" ||
-		conn.ParameterStatus("in_hot_standby") == "on"
+// announcement is what a server last said about taking writes. It can be stale, because PgBouncer repeats to every
+// client what its first server connection announced: https://github.com/pgbouncer/pgbouncer/issues/859
+type announcement struct{ isReadOnly, isStandby bool }
+
+// readAnnouncement sends nothing.
+func readAnnouncement(conn *pgconn.PgConn) announcement {
+	return announcement{
+		isReadOnly: conn.ParameterStatus("default_transaction_read_only") == "on",
+		isStandby:  conn.ParameterStatus("in_hot_standby") == "on",
+	}
 }
+
+func (a announcement) takesWrites() bool { return !a.isReadOnly && !a.isStandby }
 
 // attempt is the result of connecting to one address.
 type attempt struct {
-	address address
-	isFirst bool
-	conn    *pgx.Conn
-	err     error
+	address              address
+	isFirst, takesWrites bool
+	conn                 *pgx.Conn
+	err                  error
 }
 
 // searchHosts connects to the first address that responds and satisfies the configuration. pgx would try one after the
@@ -124,7 +132,7 @@ func searchHosts(ctx context.Context, config *pgx.ConnConfig) (*pgx.Conn, addres
 		case result := <-results:
 			switch {
 			case result.err == nil:
-				if !isReadOnly(result.conn.PgConn()) {
+				if result.takesWrites {
 					lastWritable.Store(config.ConnString(), result.address)
 				}
 				return result.conn, result.address, nil
@@ -148,7 +156,9 @@ func (a attempt) run(ctx context.Context, config *pgx.ConnConfig, results chan<-
 		limit = maxConnectTime
 	}
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, limit)
-	a.conn, a.err = pgx.ConnectConfig(ctx, config)
+	if a.conn, a.err = pgx.ConnectConfig(ctx, config); a.err == nil {
+		a.takesWrites, a.err = checkWrites(ctx, a.conn.PgConn(), config.ConnectTimeout)
+	}
 	select {
 	case results <- a:
 	case <-ctx.Done():
@@ -156,6 +166,20 @@ func (a attempt) run(ctx context.Context, config *pgx.ConnConfig, results chan<-
 			_ = a.conn.Close(context.WithoutCancel(ctx))
 		}
 	}
+}
+
+// checkWrites asks a server that has announced no writes whether that is still so. It fails only if the connection has
+// closed.
+func checkWrites(ctx context.Context, conn *pgconn.PgConn, limit time.Duration) (takesWrites bool, err error) {
+	if readAnnouncement(conn).takesWrites() {
+		return true, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if err = pgconn.ValidateConnectTargetSessionAttrsReadWrite(ctx, conn); conn.IsClosed() {
+		return false, err
+	}
+	return err == nil, nil
 }
 
 // isLoginRejected reports a wrong password, an unknown database or a missing CONNECT privilege. As in pgx, no other
