@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func manual(t *testing.T) string {
+func readPage(t *testing.T, path string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/proxy.md")
+	page, err := os.ReadFile(path)
 	require.NoError(t, err)
 	return string(page)
 }
@@ -22,7 +22,7 @@ func TestDocumentedEnds(t *testing.T) {
 	t.Parallel()
 	row := regexp.MustCompile("(?m)^\\| `([^|]+)` \\| (store|release|in_doubt) \\|")
 	documented := map[string]Action{}
-	for _, cells := range row.FindAllStringSubmatch(manual(t), -1) {
+	for _, cells := range row.FindAllStringSubmatch(readPage(t, "../../docs/proxy.md"), -1) {
 		for name := range strings.SplitSeq(cells[1], "`, `") {
 			documented[name] = Action(cells[2])
 		}
@@ -45,7 +45,7 @@ func TestDocumentedRoutes(t *testing.T) {
 	config, err := ParseConfig(content)
 	require.NoError(t, err)
 	require.NotEmpty(t, config.Routes)
-	page := manual(t)
+	page := readPage(t, "../../docs/reference/proxy.md")
 	for _, settings := range []any{Config{}, Route{}, Rule{}} {
 		for field := range reflect.TypeOf(settings).Fields() {
 			if name, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); name != "" && name != "-" {

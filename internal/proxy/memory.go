@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// docs/proxy.md states the bound that follows from these sizes, which are in bytes.
+// docs/reference/proxy.md states the bound that follows from these sizes, which are in bytes.
 const (
 	// smallBody is the size up to which an uncompressed body never competes for memory with larger ones.
 	smallBody = 16 << 10

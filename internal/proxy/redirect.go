@@ -39,7 +39,7 @@ func (p *Proxy) relocate(r *http.Request, rule *Rule, status int, location strin
 	if parts == nil || p.upstream.Scheme == "https" && !repeatsRequest { // An https upstream may be a public site.
 		return location
 	}
-	scheme, host := p.findOrigin(r)
+	scheme, host := findOrigin(r, p.config.TrustForwarded)
 	// A service that trusts X-Forwarded-Proto combines the client's scheme with its own address.
 	given := strings.ToLower(cmp.Or(parts[1], p.upstream.Scheme))
 	isOwn := (given == p.upstream.Scheme || given == scheme) &&
@@ -50,6 +50,13 @@ func (p *Proxy) relocate(r *http.Request, rule *Rule, status int, location strin
 		return location
 	case repeatsRequest && rule.UpstreamIdempotent && target != toggleSlash(r.URL.EscapedPath()):
 		return location // The service replays by itself, where the proxy would reject the retry at the first path.
+	}
+	if trusted, trustedHost := findOrigin(r, true); trusted != scheme ||
+		!strings.EqualFold(trimPort(scheme, trustedHost), trimPort(scheme, host)) {
+		p.warnsOfGateway.Do(func() {
+			p.log.WarnContext(r.Context(), "a redirect may not reach the public address, because X-Forwarded-Proto "+
+				"and X-Forwarded-Host are not trusted; see docs/proxy.md#behind-a-gateway", "origin", scheme+"://"+host)
+		})
 	}
 	return scheme + "://" + host + target + parts[4]
 }
@@ -64,12 +71,12 @@ func stripPrefix(escaped string, upstream *url.URL) (rest string, isWithin bool)
 }
 
 // findOrigin returns the scheme and host at which the client reached the proxy.
-func (p *Proxy) findOrigin(r *http.Request) (scheme, host string) {
+func findOrigin(r *http.Request, trustsForwarded bool) (scheme, host string) {
 	scheme, host = "http", r.Host
 	if r.TLS != nil {
 		scheme = "https"
 	}
-	if !p.config.TrustForwarded {
+	if !trustsForwarded {
 		return scheme, host
 	}
 	readFirst := func(name string) string {

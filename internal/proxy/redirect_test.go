@@ -17,7 +17,7 @@ import (
 )
 
 // newRedirectingShop serves POST /orders behind a proxy. Like FastAPI, it redirects /orders/ there, at the request's
-// Host. The header X-Status chooses the status of a new order.
+// Host. The header X-Status chooses the status of a new order, and X-Location its Location, where HOST is that Host.
 func newRedirectingShop(t *testing.T, routes string) (*setup, *atomic.Int32) {
 	s, orders := newService(t), new(atomic.Int32)
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -29,6 +29,9 @@ func newRedirectingShop(t *testing.T, routes string) (*setup, *atomic.Int32) {
 		status, err := strconv.Atoi(r.Header.Get("X-Status"))
 		if err != nil {
 			status = http.StatusCreated
+		}
+		if location := r.Header.Get("X-Location"); location != "" {
+			w.Header().Set("Location", strings.Replace(location, "HOST", r.Host, 1))
 		}
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, fmt.Sprint("order ", orders.Add(1)))

@@ -2,9 +2,11 @@ package proxy
 
 import (
 	"cmp"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,10 +52,38 @@ func TestRelocate(t *testing.T) {
 	} {
 		upstream, err := url.Parse(c.upstream)
 		require.NoError(t, err)
-		p := &Proxy{upstream: upstream, config: Config{TrustForwarded: c.trusts}}
+		p := &Proxy{upstream: upstream, config: Config{TrustForwarded: c.trusts}, log: slog.New(slog.DiscardHandler)}
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://proxy/orders/", nil)
 		r.Header = http.Header{"X-Forwarded-Host": {"shop.example, inner"}, "X-Forwarded-Proto": {"https,http"}}
 		got := p.relocate(r, &Rule{UpstreamIdempotent: c.deduplicates}, cmp.Or(c.status, 307), c.location)
 		require.Equal(t, cmp.Or(c.want, c.location), got, "%+v", c)
+	}
+}
+
+func TestUntrustedGatewayIsReportedOnce(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		scheme, host, location string
+		trusts                 bool
+		warnings               int
+	}{
+		{scheme: "https", warnings: 1},
+		{host: "shop.example", warnings: 1},
+		{scheme: "https", host: "shop.example", trusts: true},
+		{scheme: "https", location: "https://bank.example/"},
+		{scheme: "http", host: "PROXY:80"},
+		{},
+	} {
+		var log strings.Builder
+		p := &Proxy{
+			upstream: &url.URL{Scheme: "http", Host: "app"}, config: Config{TrustForwarded: c.trusts},
+			log: slog.New(slog.NewTextHandler(&log, nil)),
+		}
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "http://proxy/checkout", nil)
+		r.Header = http.Header{"X-Forwarded-Host": {c.host}, "X-Forwarded-Proto": {c.scheme}}
+		for range 2 {
+			p.relocate(r, &Rule{}, http.StatusSeeOther, cmp.Or(c.location, "http://app/thanks"))
+		}
+		require.Equal(t, c.warnings, strings.Count(log.String(), "docs/proxy.md#behind-a-gateway"), "%+v", c)
 	}
 }
