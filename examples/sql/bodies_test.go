@@ -18,12 +18,14 @@ from flask import Flask, request
 
 app, db = Flask("shop"), psycopg.connect(autocommit=True, row_factory=psycopg.rows.dict_row)
 
+%s
+
 @app.post("/<kind>")
 def charge(kind):
     if request.args.get("early"):
         request.form.get("csrf_token")
     start = "CALL guard.start('ann', %%s, 'POST /', %%s, %%s)"
-    [sent] = db.execute(start, (request.full_path, %s, uuid.uuid4()))
+    [sent] = db.execute(start, (request.full_path, read_body(), uuid.uuid4()))
     if sent["ticket"]:
         [sent] = db.execute("SELECT * FROM guard.finish(%%s, 201)", (sent["ticket"],))
     assert all(file.read() for file in request.files.values()), "the handler can no longer read its files"
@@ -48,7 +50,7 @@ func TestFlaskKeepsTheBody(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/sql.md")
 	require.NoError(t, err)
-	body := regexp.MustCompile("\\| Flask \\| `(.*)`").FindSubmatch(page)
+	body := regexp.MustCompile("(?s)<!-- flask -->\n```python\n(.*?)```").FindSubmatch(page)
 	require.NotNil(t, body)
 	require.Equal(t, "201 201 422", newShop(t).run([]string{"/usr/bin/python3", "-c", fmt.Sprintf(flaskShop, body[1])}))
 }

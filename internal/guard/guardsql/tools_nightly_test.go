@@ -56,10 +56,10 @@ func useFlyway(boot string) migrationTool {
 	}
 }
 
-// useAlembic runs a statement of docs/sql.md in a project that `alembic init` has made.
+// useAlembic runs a statement of docs/reference/sql-calls.md in a project that `alembic init` has made.
 func useAlembic(driver, statement string) migrationTool {
 	return func(t *testing.T, db *pgtest.DB, folder string, step int, script string) {
-		page, err := os.ReadFile("../../../docs/sql.md")
+		page, err := os.ReadFile("../../../docs/reference/sql-calls.md")
 		require.NoError(t, err)
 		require.Contains(t, string(page), "`"+statement+"`")
 		python := runTool(t, ".", "../../../clients/python/install-needs.sh", "path") + "/bin/python"

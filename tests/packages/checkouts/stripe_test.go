@@ -274,8 +274,8 @@ func recordByHand(t *testing.T, s *shop) {
 }
 
 func failRefunds(t *testing.T, s *shop) {
-	page := readFile(t, "docs/reconciling.md")
-	alert := joinBlocks(t, page, "alert", "sql")
+	alert := joinBlocks(t, readFile(t, "docs/reconciling.md"), "alert", "sql")
+	page := readFile(t, "docs/reference/reconciling.md")
 	for name, finish := range map[string]func(p *purchase, endRow string){
 		"it succeeds": func(p *purchase, _ string) { require.Equal(t, returned, p.settle()) },
 		"staff refund in the dashboard": func(p *purchase, _ string) {

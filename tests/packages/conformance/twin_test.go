@@ -12,8 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// listedChange is one of the documented effects of the `transaction` option. They are listed in docs/middleware.md,
-// under "What transaction changes".
+// listedChange is one of the documented effects of the `transaction` option. They are listed in
+// docs/reference/packages.md, under "What transaction changes".
 type listedChange int
 
 const (
