@@ -164,7 +164,6 @@ quickstart: tools ## Run the commands of the README and the tutorials in a clean
 
 .PHONY: bench
 bench: tools ## Run all benchmarks, in about half an hour, and write docs/benchmarks.md
-	rm -f bench/results/result.json
 	go run ./bench run --update
 	go run ./bench render
 

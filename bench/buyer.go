@@ -64,13 +64,16 @@ func (w *sale) buy(ctx context.Context, t *trial, b buyer, arrival time.Time) er
 	if got.status != http.StatusCreated {
 		return t.recordRejection(got, err, arrival, expiry)
 	}
-	if b.leavesCharge {
-		t.record(leftCharge, arrival)
-		return nil
-	}
 	trade, err := decodeTrade(got.body)
 	if err != nil {
 		return err
+	}
+	if b.leavesCharge {
+		if w.checkout != alipayCode {
+			return nil
+		}
+		// An unscanned code cannot be closed for minutes, so a trial would see only the start of what it costs.
+		return w.provider.Act(w.providerName, trade, "scan")
 	}
 	time.Sleep(payAfter)
 	w.await(webhook{"order_confirmation", orderID}, t, confirmed, time.Now())

@@ -3,79 +3,71 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 
-	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
 const (
 	figureCapacity = "capacity"
-	// nearStep is the factor between the first rates of a search that starts from an estimate.
-	nearStep = 1.25
+	// columnHeld has the figures of the trial that sustained the capacity.
+	columnHeld = "at capacity"
+	// heldSeconds is how long a rate must keep its limits to count as a capacity. A shorter trial ends before the
+	// queues have filled.
+	heldSeconds = 20
+	// A search starts at firstRate, in orders per second, and changes it by the factor searchStep.
+	firstRate, searchStep = 250, 1.5
 )
 
-// measureCapacity searches for the capacity of a flash sale, in turns between today's code and comparedRelease. Each
-// search has a new database and server.
 func measureCapacity(ctx context.Context, s *suite.Suite) error {
-	versions := []struct {
-		column  string
-		install installer
-	}{{columnRelease, installReleaseWithKey}, {columnGuard, installCurrent}}
-	found := map[string][]float64{}
-	var estimate float64
-	for range scaleRounds(s, 3) {
-		for _, v := range versions {
-			if earlier := found[v.column]; earlier != nil {
-				estimate = report.Median(earlier)
-			}
-			err := withSale(ctx, s, v.install, stripeElement, func(w *sale) (err error) {
-				if s.Quick { // The warm-up alone shows that this version's sale works.
-					estimate = s.Capacity
-					return nil
-				}
-				estimate, err = w.findCapacity(ctx, s, estimate)
-				return err
-			})
-			if err != nil {
-				return fmt.Errorf("%s: %w", v.column, err)
-			}
-			s.Step("%s sustains %.0f orders/s", v.column, estimate)
-			found[v.column] = append(found[v.column], estimate)
-		}
+	return recordCapacity(ctx, s, "capacity", stripeElement)
+}
+
+func measureAlipay(ctx context.Context, s *suite.Suite) error {
+	return recordCapacity(ctx, s, "alipay", alipayCode)
+}
+
+// recordCapacity records a sale's capacity, with the figures of the trial that sustained it.
+func recordCapacity(ctx context.Context, s *suite.Suite, experiment string, c checkout) error {
+	rate, t, err := findCapacity(ctx, s, c)
+	if err != nil {
+		return err
 	}
-	for _, v := range versions {
-		all := found[v.column]
-		s.Record(report.Figure{
-			Experiment: "capacity", Name: figureCapacity, Column: v.column, Unit: "orders/s", Value: report.Median(all),
-			Interval: []float64{slices.Min(all), slices.Max(all)}, Note: "median and range of the searches",
-		})
+	if !t.isCapacity() {
+		s.Step("%.0f orders/s is not recorded as a capacity: it has not kept its limits for %d seconds", rate, heldSeconds)
+		recordTrials(s, experiment, "unconfirmed", t)
+		return nil
 	}
-	s.Record(report.Figure{
-		Experiment: "capacity", Name: figureCapacity, Column: columnPerRelease, Unit: "×",
-		Value: report.Median(found[columnGuard]) / report.Median(found[columnRelease]),
-	})
+	s.Figure(experiment, figureCapacity, rate, "orders/s", "")
+	recordTrials(s, experiment, columnHeld, t)
 	return nil
 }
 
-// findCapacity runs short trials until it knows the sale's capacity. The estimate may be zero.
-func (w *sale) findCapacity(ctx context.Context, s *suite.Suite, estimate float64) (float64, error) {
-	return searchCapacity(estimate, func(rate float64) (bool, error) {
-		t, err := w.runTrial(ctx, s, rate, 3, 0)
-		return err == nil && t.isSustained(), err
+// isCapacity reports whether the trial's rate may be published.
+func (t *trial) isCapacity() bool {
+	return t.isSustained() && t.last.at.Sub(t.first.at).Seconds() >= heldSeconds
+}
+
+// findCapacity returns the highest rate that a trial sustained, and that trial. With --capacity, it tries only that
+// rate, and returns it whatever the result.
+func findCapacity(ctx context.Context, s *suite.Suite, c checkout) (rate float64, held *trial, err error) {
+	if s.Capacity > 0 {
+		held, err = runTrial(ctx, s, installCurrent, c, s.Capacity, heldSeconds)
+		return s.Capacity, held, err
+	}
+	trials := map[float64]*trial{}
+	rate, err = searchCapacity(func(rate float64) (_ bool, err error) {
+		trials[rate], err = runTrial(ctx, s, installCurrent, c, rate, heldSeconds)
+		return err == nil && trials[rate].isSustained(), err
 	})
+	return rate, trials[rate], err
 }
 
 // searchCapacity finds the highest rate that the server sustains. It changes the rate by a fixed factor until it has a
-// rate on each side, and then bisects until the two bounds differ by at most an eighth. The estimate may be zero.
-func searchCapacity(estimate float64, sustains func(rate float64) (bool, error)) (float64, error) {
-	rate, step := estimate, nearStep
-	if estimate == 0 {
-		rate, step = 200, 2
-	}
-	const tolerance = 1e-9 // Half of nearStep is exactly an eighth, apart from rounding.
+// rate on each side, and then bisects until the two bounds differ by at most an eighth.
+func searchCapacity(sustains func(rate float64) (bool, error)) (float64, error) {
+	rate := float64(firstRate)
 	var low, high float64
-	for high == 0 || high-low > low/8+tolerance {
+	for high == 0 || high-low > low/8 {
 		if rate < 10 {
 			return 0, fmt.Errorf("the machine does not sustain %.0f orders a second", high)
 		}
@@ -90,9 +82,9 @@ func searchCapacity(estimate float64, sustains func(rate float64) (bool, error))
 		}
 		switch {
 		case high == 0:
-			rate = low * step
+			rate = low * searchStep
 		case low == 0:
-			rate = high / step
+			rate = high / searchStep
 		default:
 			rate = (low + high) / 2
 		}

@@ -15,6 +15,8 @@ const initialStock = 100_000_000
 // checkout is a way to pay for an existing order, in which the provider reports the payment by webhook.
 type checkout struct {
 	providerName, method, currency string
+	// omitsItems means that the orders reserve no stock.
+	omitsItems bool
 }
 
 var (
@@ -29,9 +31,12 @@ func addStock(ctx context.Context, db *benchdb.DB) error {
 }
 
 func (c checkout) encodeOrder(orderID string, expiry time.Time) []byte {
-	return fmt.Appendf(nil,
-		`{"order_id":%q,"amount":1000,"currency":%q,"items":[{"sku":"hot","quantity":1}],"expires_at":%q}`,
-		orderID, c.currency, expiry.Format(time.RFC3339Nano))
+	items := `"items":[{"sku":"hot","quantity":1}],`
+	if c.omitsItems {
+		items = ""
+	}
+	return fmt.Appendf(nil, `{"order_id":%q,"amount":1000,"currency":%q,%s"expires_at":%q}`,
+		orderID, c.currency, items, expiry.Format(time.RFC3339Nano))
 }
 
 func (c checkout) encodeCharge(orderID string) []byte {

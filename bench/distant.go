@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"os"
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -15,28 +17,41 @@ import (
 	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-// The names of the figures and operations that only the distant experiment has.
+// The names of the distant experiment's figures and probes. The overhead command has probes of the same names.
 const (
 	figureRoundTrips = "round trips"
 	figureCommits    = "commits"
 	opEmptyStatement = "empty statement"
+	opDirect         = "empty statement without the relay"
 	opCommittedRow   = "committed INSERT"
 )
 
-// slowFlushSQL simulates a disk that takes 1 ms longer to flush. PostgreSQL sleeps for commit_delay before each WAL
-// flush, and other commits wait meanwhile. With commit_siblings = 0, it sleeps even if no other transaction is open.
-const slowFlushSQL = `ALTER DATABASE %[1]s SET commit_delay = 1000; ALTER DATABASE %[1]s SET commit_siblings = 0; CREATE EXTENSION pg_walinspect`
+// distance is what the relay should add to each round trip. It stands for a database in the same data center.
+const distance = 350 * time.Microsecond
 
 // countCommitsSQL counts the commit records in the WAL. Every transaction that wrote leaves one, in whichever database
 // it ran.
 const countCommitsSQL = `SELECT count(*) FROM pg_get_wal_records_info($1::text::pg_lsn, pg_current_wal_flush_lsn())
  WHERE resource_manager = 'Transaction' AND record_type = 'COMMIT'`
 
-// Each request takes several milliseconds, most of which are fixed delays, so a few rounds are enough.
-var distantPace = pace{Name: backToBack.Name, turns: load.Turns{Unmeasured: 1, Measured: 3}, seconds: 0.12, rounds: 5}
-
-// measureDistant runs the apps with 1 ms added to each round trip and to each WAL flush.
+// measureDistant times payonce and the textbook guard through a relay that delays each round trip. It also counts the
+// round trips and commits of every app.
 func measureDistant(ctx context.Context, s *suite.Suite) error {
+	stage, err := installOverhead(ctx, s, false)
+	if err != nil {
+		return err
+	}
+	wire, err := startCalibratedWire(ctx, stage.db)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = wire.Close() }()
+	if stage.db, err = stage.db.At(wire.Address()); err != nil {
+		return err
+	}
+	if err := measureDistantSQL(ctx, s, stage); err != nil {
+		return err
+	}
 	versions, err := findVersions(ctx, s)
 	if err != nil {
 		return err
@@ -45,52 +60,113 @@ func measureDistant(ctx context.Context, s *suite.Suite) error {
 	if err := current.install(ctx, s.Postgres, "bench_distant"); err != nil {
 		return err
 	}
-	address, err := current.db.Address()
-	if err != nil {
-		return err
-	}
-	wire, err := benchdb.StartWire(ctx, address, time.Millisecond)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = wire.Close() }()
-	if err := current.db.Exec(ctx, fmt.Sprintf(slowFlushSQL, current.db.Name)); err != nil {
-		return err
-	}
 	if current.db, err = current.db.At(wire.Address()); err != nil {
 		return err
 	}
-	db := current.db
-	if err := probeDistance(ctx, s, db); err != nil {
-		return err
-	}
-	return runApps(ctx, s, versions[:1], nil, func(ops, _ [][]*load.Op) error {
-		ops = omitMixed(ops)
-		if err := compareFrameworks(ctx, s, "distant", distantPace, ops); err != nil {
-			return err
+	return runApps(ctx, s, versions[:1], "", func(ops, _ [][]*load.Op) error {
+		lacksTextbook := func(app []*load.Op) bool { return countCalls(app, textbookSuffix) == 0 }
+		timed := slices.DeleteFunc(slices.Clone(ops), lacksTextbook)
+		for _, p := range paces {
+			if err := compareFrameworks(ctx, s, "distant", p, timed); err != nil {
+				return err
+			}
 		}
-		return db.With(ctx, func(conn *pgx.Conn) error {
+		return current.db.With(ctx, func(conn *pgx.Conn) error {
+			if _, err := conn.Exec(ctx, "CREATE EXTENSION pg_walinspect"); err != nil {
+				return fmt.Errorf("create extension pg_walinspect: %w", err)
+			}
 			return recordTraffic(ctx, s, wire, conn, slices.Concat(ops...))
 		})
 	})
 }
 
-// probeDistance measures the actual round-trip delay and WAL flush delay.
-func probeDistance(ctx context.Context, s *suite.Suite, db *benchdb.DB) error {
-	if err := db.Exec(ctx, "CREATE TABLE probes (key text); GRANT INSERT ON probes TO payonce_app"); err != nil {
-		return err
+// startCalibratedWire starts a relay that adds about the distance to a round trip. How much a relay adds beyond its
+// delay depends on the machine, so a first relay measures that.
+func startCalibratedWire(ctx context.Context, db *benchdb.DB) (wire benchdb.Wire, err error) {
+	address, err := db.Address()
+	if err != nil {
+		return wire, err
 	}
-	conn, err := pgx.Connect(ctx, db.AppURL)
+	const delay = distance / 2
+	first, err := benchdb.StartWire(ctx, address, delay)
+	if err != nil {
+		return wire, err
+	}
+	defer func() { _ = first.Close() }()
+	if db, err = db.At(first.Address()); err != nil {
+		return wire, err
+	}
+	var added time.Duration
+	err = withProbes(ctx, db, func(relayed, direct *load.Op) error {
+		samples, err := load.Interleave(ctx, load.Plan{Clients: 1, For: time.Second / 2}, 1, relayed, direct)
+		if err == nil {
+			added = time.Duration(samples[0][0].Histogram.ValueAtQuantile(50) - samples[1][0].Histogram.ValueAtQuantile(50))
+		}
+		return err
+	})
+	if err != nil {
+		return wire, err
+	}
+	return benchdb.StartWire(ctx, address, max(0, distance-(added-delay)))
+}
+
+// withProbes passes two operations that time an empty statement: through the database's relay, and without it.
+func withProbes(ctx context.Context, db *benchdb.DB, do func(relayed, direct *load.Op) error) error {
+	relayed, err := pgx.Connect(ctx, db.AppURL)
 	if err != nil {
 		return fmt.Errorf("connect through the relay: %w", err)
 	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	return distantPace.measure(ctx, s, "distant", []*load.Op{
-		load.NewOp(opEmptyStatement, func(ctx context.Context, _ int, _ int64) error { return conn.Ping(ctx) }),
-		load.NewOp(opCommittedRow, func(ctx context.Context, _ int, _ int64) error {
-			_, err := conn.Exec(ctx, "INSERT INTO probes VALUES ($1)", uuid.NewString())
-			return err
-		}),
+	defer func() { _ = relayed.Close(context.WithoutCancel(ctx)) }()
+	return db.With(ctx, func(direct *pgx.Conn) error {
+		return do(newPing(opEmptyStatement, relayed), newPing(opDirect, direct))
+	})
+}
+
+func newPing(name string, conn *pgx.Conn) *load.Op {
+	return load.NewOp(name, func(ctx context.Context, _ int, _ int64) error { return conn.Ping(ctx) })
+}
+
+// measureDistantSQL times the routes of sqlDuels, and the round trip that they had.
+func measureDistantSQL(ctx context.Context, s *suite.Suite, stage overheadStage) error {
+	program, err := os.Executable()
+	if err != nil {
+		return fmt.Errorf("find this program: %w", err)
+	}
+	servers := &fleet{clients: map[string]*harness{}}
+	defer servers.stop()
+	if err := servers.startHandlerSets(ctx, stage.listHandlers(program)); err != nil {
+		return err
+	}
+	h := servers.clients[waySQL]
+	replay, err := usageSQL.prepareReplay(ctx, h)
+	pairReplay, pairErr := usagePair.prepareReplay(ctx, h)
+	textbookReplay, textbookErr := h.prepareReplay(ctx, nameOperation(waySQL, routeTextbookReplay),
+		routePaths[routeTextbookSQL], http.StatusNoContent)
+	if err := errors.Join(err, pairErr, textbookErr); err != nil {
+		return err
+	}
+	ops := slices.Concat(usageSQL.listOperations(servers), usagePair.listOperations(servers))
+	err = withProbes(ctx, stage.db, func(relayed, direct *load.Op) error {
+		measured := slices.Concat(ops, []*load.Op{replay, pairReplay, textbookReplay, relayed, direct})
+		for _, p := range paces {
+			if err := p.measure(ctx, s, "distant", measured); err != nil {
+				return err
+			}
+			p.recordAdded(s, "distant", comparison{opEmptyStatement, opDirect})
+			for _, d := range sqlDuels {
+				p.recordAdded(s, "distant", d.guard)
+				p.recordAdded(s, "distant", d.textbook)
+				p.recordRatio(s, "distant", d.ratio, d.guard, d.textbook)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return checkRows(ctx, stage.db, []rowCount{ // Each replay has a row too.
+		{"completed keys", completedKeys, countCalls(ops, routeNewKey) + 2},
+		{"textbook rows", "textbook.keys WHERE completed_at IS NOT NULL", countCalls(ops, routeTextbookSQL) + 1},
 	})
 }
 

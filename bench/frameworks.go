@@ -12,31 +12,23 @@ import (
 // framework is an app in bench/apps, which uses a payonce package in the way that the package's README shows.
 type framework struct {
 	Name string
-	// Peers are the other idempotency libraries that the app runs, for comparison.
-	Peers []peer
+	// Peer names another idempotency library, if the app runs one for comparison.
+	Peer string
 	// app is the app's name in build.sh and in the --app flag.
-	app      string
-	language string
-	hasJIT   bool
+	app    string
+	hasJIT bool
 	// HasTextbook means that the app has the textbook guard. All routes that need no payonce then run in a second
 	// process, because payonce's SQLAlchemy listeners slow down every route of theirs.
 	HasTextbook bool
 }
 
-// peer is a library with the route that it guards.
-type peer struct{ Name, Route string }
-
 var frameworks = []framework{
-	{Name: "FastAPI with SQLAlchemy", app: "fastapi_sync", language: "Python", HasTextbook: true},
-	{Name: "FastAPI with async SQLAlchemy", app: "fastapi_async", language: "Python", HasTextbook: true, Peers: []peer{
-		{"`asgi-idempotency-header` on Redis", routePeer},
-	}},
-	{Name: "Django", app: "django", language: "Python"},
-	{Name: "Express with Prisma", app: "prisma", language: "Node.js", hasJIT: true, Peers: []peer{
-		{"`@node-idempotency/core` on Redis", routePeer}, {"idempot-js on PostgreSQL", routeIdempot},
-	}},
-	{Name: "Spring Boot with JPA", app: "spring", language: "Java", hasJIT: true},
-	{Name: "Gin with GORM", app: "gorm", language: "Go"},
+	{Name: "FastAPI with SQLAlchemy", app: "fastapi_sync", HasTextbook: true},
+	{Name: "FastAPI with async SQLAlchemy", app: "fastapi_async", HasTextbook: true, Peer: "`asgi-idempotency-header`"},
+	{Name: "Django", app: "django"},
+	{Name: "Express with Prisma", app: "prisma", hasJIT: true, Peer: "`@node-idempotency/core`"},
+	{Name: "Spring Boot with JPA", app: "spring", hasJIT: true},
+	{Name: "Gin with GORM", app: "gorm"},
 }
 
 func listAppNames() (names []string) {
@@ -59,50 +51,28 @@ const (
 	// routeCheckout has the options of the manual's safe checkout: `transaction`, `recovers` and a note.
 	routeCheckout = "checkout"
 	routePeer     = "peer"
-	// floorSuffix ends the name of a floor route. For example, "transaction-floor" has the handler of "transaction",
-	// but replaces the guard with one INSERT and one UPDATE.
-	floorSuffix = "-" + routeFloor
 	// textbookSuffix ends the name of a route that has the textbook guard instead.
 	textbookSuffix = "-textbook"
 	// releasedPrefix is put before a route's name if the app runs on the packages of comparedRelease.
 	releasedPrefix = "release "
 )
 
-// These two are no paths. Each is a read-only request and then a write, on the same connection pool.
-const (
-	routeMixed         = "mixed"
-	routeMixedBaseline = "mixed baseline"
-)
-
 // mode is a way to guard a route.
 type mode struct {
-	Name, Route string
-	// Floor is the route that makes this mode's commits with bare SQL.
-	Floor string
+	name, route string
+	// textbook is the route that makes this mode's commits with the textbook guard.
+	textbook string
 }
 
-var (
-	modes = []mode{
-		{"in the safe checkout", routeCheckout, routeTransaction + floorSuffix},
-		{"with `transaction`", routeTransaction, routeTransaction + floorSuffix},
-		{"without `transaction`", routeSeparate, routeSeparate + floorSuffix},
-	}
-	mixedMode = mode{"with `transaction`, in mixed traffic", routeMixed, routeTransaction + floorSuffix}
-	allModes  = append(slices.Clone(modes), mixedMode)
-)
-
-// Released returns this mode's route on the packages of comparedRelease.
-func (m mode) Released() string { return releasedPrefix + m.Route }
-
-// Textbook returns the route that makes this mode's commits with the textbook guard.
-func (m mode) Textbook() string { return strings.TrimSuffix(m.Floor, floorSuffix) + textbookSuffix }
+var modes = []mode{
+	{"in the safe checkout", routeCheckout, routeTransaction + textbookSuffix},
+	{"with `transaction`", routeTransaction, routeTransaction + textbookSuffix},
+	{"without `transaction`", routeSeparate, routeSeparate + textbookSuffix},
+}
 
 // compare pairs a route with its baseline, which is the unguarded route of the same app and version.
 func (f framework) compare(route string) comparison {
 	baseline := routeUnguarded
-	if strings.HasSuffix(route, routeMixed) {
-		baseline = routeMixedBaseline
-	}
 	if strings.HasPrefix(route, releasedPrefix) {
 		baseline = releasedPrefix + baseline
 	}
@@ -115,7 +85,6 @@ func (f framework) nameRatio(route, rival string) string {
 	return nameOperation(f.Name, route) + ": added p50 / " + rival
 }
 
-// frameworkRounds keeps the longest experiment under ten minutes.
 const frameworkRounds = 7
 
 // measureFrameworks measures a route that writes through an ORM, with the database on the same machine.
@@ -129,54 +98,29 @@ func measureFrameworks(ctx context.Context, s *suite.Suite) error {
 	if err != nil {
 		return err
 	}
-	idempot, err := findIdempot(s)
-	if err != nil {
-		return err
-	}
-	peers := peerSettings{routePeer: "redis://" + redis, routeIdempot: idempot}
-	return runApps(ctx, s, versions, peers, func(ops, withReplays [][]*load.Op) error {
+	return runApps(ctx, s, versions, "redis://"+redis, func(ops, withReplays [][]*load.Op) error {
 		err := compareFrameworks(ctx, s, "frameworks", backToBack.withRounds(frameworkRounds), withReplays)
 		if err != nil {
 			return err
 		}
-		return compareFrameworks(ctx, s, "frameworks", paced.withRounds(frameworkRounds), omitMixed(ops))
+		return compareFrameworks(ctx, s, "frameworks", paced.withRounds(frameworkRounds), ops)
 	})
 }
 
-// omitMixed returns the groups without their mixed traffic, which is measured only back to back.
-func omitMixed(groups [][]*load.Op) (kept [][]*load.Op) {
-	for _, group := range groups {
-		isMixed := func(op *load.Op) bool { return strings.Contains(op.Name, routeMixed) }
-		kept = append(kept, slices.DeleteFunc(slices.Clone(group), isMixed))
-	}
-	return kept
-}
-
+// compareFrameworks measures the operations, and records what each route adds and how that compares with its rivals.
 func compareFrameworks(ctx context.Context, s *suite.Suite, experiment string, p pace, ops [][]*load.Op) error {
 	if err := p.measure(ctx, s, experiment, ops...); err != nil {
 		return err
 	}
 	for _, f := range selectFrameworks(s) {
-		for _, route := range listComparedRoutes() {
-			p.recordAdded(s, experiment, f.compare(route))
-		}
-		for _, m := range allModes {
-			if s.Result.Lookup(p.condition(experiment), f.compare(m.Route).operation) == nil {
-				continue
-			}
-			for _, rival := range []string{m.Released(), m.Textbook(), routePeer, routeIdempot} {
-				p.recordRatio(s, experiment, f.nameRatio(m.Route, rival), f.compare(m.Route), f.compare(rival))
+		p.recordAdded(s, experiment, f.compare(routeReplay))
+		for _, m := range modes {
+			p.recordAdded(s, experiment, f.compare(m.route))
+			for _, rival := range []string{releasedPrefix + m.route, m.textbook, routePeer} {
+				p.recordAdded(s, experiment, f.compare(rival))
+				p.recordRatio(s, experiment, f.nameRatio(m.route, rival), f.compare(m.route), f.compare(rival))
 			}
 		}
 	}
 	return nil
-}
-
-// listComparedRoutes returns the routes whose added latency is recorded, which excludes the unguarded routes.
-func listComparedRoutes() (routes []string) {
-	for _, m := range allModes {
-		routes = append(routes, m.Route, m.Released())
-	}
-	return append(routes, routeTransaction+floorSuffix, routeSeparate+floorSuffix,
-		routeTransaction+textbookSuffix, routeSeparate+textbookSuffix, routePeer, routeIdempot, routeReplay)
 }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
@@ -38,14 +37,11 @@ type runningApp struct {
 	replay *load.Op
 }
 
-// peerSettings holds what each peer needs, by its route: the URL of Redis, or the folder of idempot-js. A peer without
-// a setting is not measured.
-type peerSettings map[string]string
-
 // runApps starts the selected apps on each version of the packages, calls measure, and then checks what the requests
-// wrote. measure gets one group of operations for each framework, and the same groups with their replays.
+// wrote. measure gets one group of operations for each framework, and the same groups with their replays. Without
+// a redisURL, the other libraries are left out.
 func runApps(
-	ctx context.Context, s *suite.Suite, versions []*packageVersion, peers peerSettings,
+	ctx context.Context, s *suite.Suite, versions []*packageVersion, redisURL string,
 	measure func(ops, withReplays [][]*load.Op) error,
 ) error {
 	s.Step("starting the apps and warming them up")
@@ -59,7 +55,7 @@ func runApps(
 			}
 			app := &runningApp{framework: f, version: v}
 			apps = append(apps, app)
-			starting.Go(func() error { return app.start(ctx, s, servers, peers) })
+			starting.Go(func() error { return app.start(ctx, s, servers, redisURL) })
 		}
 	}
 	err := starting.Wait()
@@ -111,53 +107,43 @@ func (a *runningApp) build(ctx context.Context, s *suite.Suite, app string) ([]s
 }
 
 func (a *runningApp) startProcess(
-	ctx context.Context, s *suite.Suite, servers *fleet, peers peerSettings, app string,
+	ctx context.Context, s *suite.Suite, servers *fleet, redisURL string, app string,
 ) (*harness, error) {
 	name := a.version.prefix + app
 	command, err := a.build(ctx, s, app)
 	if err != nil {
 		return nil, fmt.Errorf("build %s: %w", name, err)
 	}
-	return servers.startApp(ctx, name, command, "DATABASE_URL="+a.version.db.AppURL,
-		"OWNER_DATABASE_URL="+a.version.db.URL, "REDIS_URL="+peers[routePeer], "IDEMPOT_FOLDER="+peers[routeIdempot])
+	return servers.startApp(ctx, name, command, "DATABASE_URL="+a.version.db.AppURL, "REDIS_URL="+redisURL)
 }
 
 // findClient returns the client of the process that serves a route.
 func (a *runningApp) findClient(route string) *harness {
-	if slices.ContainsFunc(modes, func(m mode) bool { return m.Route == route }) {
+	if slices.ContainsFunc(modes, func(m mode) bool { return m.route == route }) {
 		return a.client
 	}
 	return a.plain
 }
 
-func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, peers peerSettings) (err error) {
+func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, redisURL string) (err error) {
 	routes := []string{routeUnguarded, routeCheckout, routeTransaction, routeSeparate}
-	if a.version.isReleased() {
-		peers = nil
-	} else {
-		routes = append(routes, routeTransaction+floorSuffix, routeSeparate+floorSuffix)
-		if a.HasTextbook {
-			routes = append(routes, routeTransaction+textbookSuffix, routeSeparate+textbookSuffix)
-		}
+	if a.HasTextbook && !a.version.isReleased() {
+		routes = append(routes, routeTransaction+textbookSuffix, routeSeparate+textbookSuffix)
 	}
-	for _, p := range a.Peers {
-		if peers[p.Route] != "" {
-			routes = append(routes, p.Route)
-		}
+	if a.Peer != "" && redisURL != "" && !a.version.isReleased() {
+		routes = append(routes, routePeer)
 	}
-	if a.client, err = a.startProcess(ctx, s, servers, peers, a.app); err != nil {
+	if a.client, err = a.startProcess(ctx, s, servers, redisURL, a.app); err != nil {
 		return err
 	}
 	if a.plain = a.client; a.HasTextbook {
-		if a.plain, err = a.startProcess(ctx, s, servers, peers, a.app+"_plain"); err != nil {
+		if a.plain, err = a.startProcess(ctx, s, servers, redisURL, a.app+"_plain"); err != nil {
 			return err
 		}
 	}
 	for _, route := range routes {
 		a.ops = append(a.ops, a.newOperation(route))
 	}
-	a.ops = append(a.ops, a.newMixedOperation(routeMixedBaseline, routeUnguarded),
-		a.newMixedOperation(routeMixed, routeTransaction))
 	if !a.version.isReleased() {
 		if a.replay, err = a.client.prepareReplay(ctx, nameOperation(a.Name, routeReplay), "/"+routeTransaction, http.StatusCreated); err != nil {
 			return err
@@ -170,7 +156,7 @@ func (a *runningApp) start(ctx context.Context, s *suite.Suite, servers *fleet, 
 // sends its request twice and checks that both responses are equal.
 func (a *runningApp) newOperation(route string) *load.Op {
 	h := a.findClient(route)
-	replays := route != routeUnguarded && !strings.HasSuffix(route, floorSuffix)
+	replays := route != routeUnguarded
 	return load.NewOp(nameOperation(a.Name, a.version.prefix+route), func(ctx context.Context, _ int, number int64) error {
 		key := uuid.NewString()
 		first, err := h.post(ctx, "/"+route, key, body(key, 1000))
@@ -178,31 +164,10 @@ func (a *runningApp) newOperation(route string) *load.Op {
 			return err
 		}
 		again, err := h.post(ctx, "/"+route, key, body(key, 1000))
-		// idempot-js stores a response only after sending it, so a prompt retry can find its key still held.
-		for try := 0; route == routeIdempot && again.status == http.StatusConflict && try < 100; try++ {
-			time.Sleep(100 * time.Millisecond)
-			again, err = h.post(ctx, "/"+route, key, body(key, 1000))
-		}
 		if err == nil && (again.status != first.status || !bytes.Equal(again.body, first.body)) {
 			return fmt.Errorf("the retry got %d %s, not %d %s", again.status, again.body, first.status, first.body)
 		}
 		return err
-	})
-}
-
-// newMixedOperation returns an operation that reads an order, and then sends a new key to a route. Both requests are
-// timed, because the guard's prepared statements can also slow the first one down. The query "mixed" lets an app use
-// a second pool, so that these reads do not disturb its other routes.
-func (a *runningApp) newMixedOperation(name, route string) *load.Op {
-	h := a.findClient(route)
-	write := h.postNew("/"+route+"?mixed", body)
-	name = nameOperation(a.Name, a.version.prefix+name)
-	return load.NewOp(name, func(ctx context.Context, client int, number int64) error {
-		got := h.client.Get(ctx, "/"+route+"-read?mixed")
-		if err := (answer{status: got.Status, body: []byte(got.Body)}).expect(got.Err, http.StatusOK, "", nil); err != nil {
-			return err
-		}
-		return write(ctx, client, number)
 	})
 }
 
@@ -233,12 +198,11 @@ func checkAppWrites(ctx context.Context, v *packageVersion, apps []*runningApp) 
 			}
 		}
 	}
-	keys := countCalls(ops, routeCheckout, routeTransaction, routeSeparate, routeMixed) + replayedKeys
+	keys := countCalls(ops, routeCheckout, routeTransaction, routeSeparate) + replayedKeys
 	return checkRows(ctx, v.db, []rowCount{
 		{"completed keys", completedKeys, keys},
 		{"keys with a note", "guard.idempotency_keys WHERE note IS NOT NULL", 0},
 		{"keys that had a note", "guard.idempotency_keys WHERE deadline IS NOT NULL", countCalls(ops, routeCheckout)},
-		{"floor rows", "floor_keys WHERE body IS NOT NULL", countCalls(ops, floorSuffix)},
 		{"textbook keys", "textbook_keys WHERE completed_at IS NOT NULL", countCalls(ops, textbookSuffix)},
 		{"orders", "orders", countCalls(ops, "") + replayedKeys},
 	})

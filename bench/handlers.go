@@ -27,11 +27,8 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// The environment variables that pass database URLs to the handlers' process. That of comparedRelease is optional.
-const (
-	databaseVariable = "PAYONCE_BENCH_DATABASE"
-	releaseVariable  = "PAYONCE_BENCH_RELEASE_DATABASE"
-)
+// databaseVariable passes the URL of a database to the handlers' process.
+const databaseVariable = "PAYONCE_BENCH_DATABASE"
 
 // modeVariable is empty for the suite, whose handlers have the pools of a real server. With either mode, they open only
 // the connections that one client needs. modeGuard also leaves out the payment API.
@@ -127,17 +124,12 @@ func serveHandlers(ctx context.Context, databaseURL string, alive io.Reader, out
 	defer plain.Close()
 	routes, halt := http.NewServeMux(), func() {}
 	addSQLRoutes(routes, plain)
-	for path, url := range map[string]string{pairPath: databaseURL, releasedPairPath: os.Getenv(releaseVariable)} {
-		if url == "" {
-			continue
-		}
-		pool, err := pgxpool.New(ctx, url) // It connects at its first use.
-		if err != nil {
-			return fmt.Errorf("read a database's URL: %w", err)
-		}
-		defer pool.Close()
-		routes.Handle("POST "+path, servePair(pool))
+	pairPool, err := pgxpool.New(ctx, databaseURL) // It connects at its first use.
+	if err != nil {
+		return fmt.Errorf("read the database's URL: %w", err)
 	}
+	defer pairPool.Close()
+	routes.Handle("POST "+pairPath, servePair(pairPool))
 	if !options.GuardOnly {
 		guarded, err := benchdb.OpenPool(ctx, databaseURL, options)
 		if err != nil {

@@ -147,13 +147,13 @@ func countWorkloads(
 }
 
 // checkInstructions returns an error if a request or a whole order needs more instructions than allowedGrowth permits,
-// compared with the stored run.
+// compared with the newest stored count.
 func checkInstructions(ctx context.Context, result *report.Result) error {
 	root, err := findRoot(ctx)
 	if err != nil {
 		return err
 	}
-	stored, err := report.Read(filepath.Join(root, resultsFolder))
+	stored, err := readRuns(filepath.Join(root, resultsFolder))
 	if err != nil {
 		return err
 	}
@@ -161,13 +161,13 @@ func checkInstructions(ctx context.Context, result *report.Result) error {
 }
 
 // compareInstructions compares each ratio to a floor that the result has.
-func compareInstructions(stored, result *report.Result) (failures error) {
+func compareInstructions(stored runs, result *report.Result) (failures error) {
 	for _, now := range result.Figures {
 		if now.Column != columnPerFloor {
 			continue
 		}
 		advice := "run `go run ./bench run --only " + now.Experiment + " --update` and `go run ./bench render`"
-		if before, ok := stored.Figure(now.Experiment, now.Name, now.Column); !ok {
+		if before, ok := stored.Newest(now.Experiment).Figure(now.Experiment, now.Name, now.Column); !ok {
 			failures = errors.Join(failures, fmt.Errorf("the stored run lacks the instructions of a %s: %s", now.Name, advice))
 		} else if now.Value > before.Value*allowedGrowth {
 			failures = errors.Join(failures, fmt.Errorf(

@@ -10,6 +10,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -34,14 +35,14 @@ type experiment struct {
 func experiments() []experiment {
 	return []experiment{
 		{"instructions", "instructions that PostgreSQL runs for each kind of request", measureInstructions, comparedVersion},
-		{"order", "PostgreSQL's instructions and CPU time for a whole paid order", measureOrder, comparedVersion},
+		{"order", "instructions that PostgreSQL runs for a whole paid order", measureOrder, comparedVersion},
 		{"latency", "latency that the SQL calls, the proxy and the payment API add", measureLatency, comparedVersion},
 		{"frameworks", "latency that the packages and other libraries add in six apps", measureFrameworks, comparedVersion},
-		{"distant", "the same with 1 ms more for each round trip and flush; counts both", measureDistant, ""},
+		{"distant", "payonce and the textbook guard with a database further away; counts round trips", measureDistant, ""},
 		{"servers", "requests per second of serve and proxy", measureServers, ""},
 		{"peers", "the textbook's SQL, Redis, DBOS and River", measurePeers, ""},
-		{"capacity", "the highest rate of buyers that a flash sale sustains", measureCapacity, comparedVersion},
-		{"peak", "a flash sale from order to confirmation, below and above capacity", measurePeak, comparedVersion},
+		{"capacity", "the highest rate of buyers that a flash sale with Stripe sustains", measureCapacity, ""},
+		{"peak", "that sale in overload: beside the last release, and without stock", measurePeak, comparedVersion},
 		{"alipay", "the capacity and the costs of a flash sale with Alipay's QR codes", measureAlipay, ""},
 		{"fulltable", "latency and WAL of a request with ten million keys in the table", measureFullTable, ""},
 	}
@@ -88,10 +89,10 @@ func newRun() *cobra.Command {
 	o.flags(cmd)
 	cmd.Flags().Float64Var(&o.scale, "scale", 1, "stretches every measurement; 1 is the reference")
 	cmd.Flags().Float64Var(&o.capacity, "capacity", 0,
-		"orders per second that peak and alipay take as the capacity (default: search for it)")
+		"orders per second that the flash sales take as the capacity (default: search for it)")
 	cmd.Flags().Int64Var(&o.keys, "most-keys", 1e7, "size of the largest table; 100000000 takes 90 GB and an hour")
 	cmd.Flags().StringVar(&o.out, "out", "", "folder for the results (default: none are stored)")
-	cmd.Flags().BoolVar(&o.update, "update", false, "replace the experiments' results in "+resultsFolder)
+	cmd.Flags().BoolVar(&o.update, "update", false, "replace the results of this processor in "+resultsFolder)
 	cmd.MarkFlagsMutuallyExclusive("out", "update")
 	cmd.MarkFlagsMutuallyExclusive("app", "update")
 	return cmd
@@ -147,9 +148,9 @@ func (o *runOptions) measure(ctx context.Context, s *suite.Suite) error {
 			return fmt.Errorf("there is no experiment %s", name)
 		}
 	}
-	folder := o.out
+	file := filepath.Join(o.out, report.FileName)
 	if o.update {
-		folder = resultsFolder
+		file = filepath.Join(resultsFolder, run{s.Result}.nameFile())
 	}
 	// A failed experiment does not stop the others, so that only it has to be repeated.
 	var failures error
@@ -162,8 +163,8 @@ func (o *runOptions) measure(ctx context.Context, s *suite.Suite) error {
 			e.release = ""
 		}
 		err := s.Measure(ctx, e.name, e.release, e.measure)
-		if err == nil && folder != "" {
-			err = s.Result.Save(folder)
+		if err == nil && (o.update || o.out != "") {
+			err = s.Result.Save(file)
 		}
 		if err != nil {
 			s.Step("FAILED: %v", err)

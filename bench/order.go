@@ -2,22 +2,16 @@ package main
 
 import (
 	"context"
-	"errors"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
-	"github.com/payonce/payonce/bench/internal/load"
-	"github.com/payonce/payonce/bench/internal/report"
 	"github.com/payonce/payonce/bench/internal/suite"
 	"github.com/payonce/payonce/internal/timeouts"
 )
 
-// The names of the order experiment's figures, besides those of orderSteps.
-const (
-	figureWholeOrder = "whole paid order"
-	figureOrderTime  = "PostgreSQL's CPU time"
-)
+// figureWholeOrder is the sum of orderSteps.
+const figureWholeOrder = "whole paid order"
 
 const (
 	// ordersInGroup is how many orders take each step together. Their deliveries share one poll of the outbox, as they
@@ -30,15 +24,8 @@ const (
 	valgrindSlowdown = 50
 )
 
-// measureOrder measures PostgreSQL's work for an order that is created, charged with a QR code, paid and confirmed.
+// measureOrder counts PostgreSQL's instructions for an order that is created, charged, paid and confirmed.
 func measureOrder(ctx context.Context, s *suite.Suite) error {
-	if err := measureOrderInstructions(ctx, s); err != nil {
-		return err
-	}
-	return measureOrderTime(ctx, s)
-}
-
-func measureOrderInstructions(ctx context.Context, s *suite.Suite) error {
 	defer timeouts.SetFactor(timeouts.SetFactor(valgrindSlowdown))
 	counter, current, release, err := startCounter(ctx, s)
 	if err != nil {
@@ -86,40 +73,4 @@ func countOrderSteps(ctx context.Context, counter *benchdb.Counter, db *benchdb.
 		}
 		return nil
 	})
-}
-
-// measureOrderTime takes the same steps without Valgrind, in turns between the two versions.
-func measureOrderTime(ctx context.Context, s *suite.Suite) error {
-	db, err := s.Postgres.Database(ctx, "bench_order")
-	release, releaseErr := installRelease(ctx, s.Postgres, "bench_order_release")
-	if err := errors.Join(err, releaseErr); err != nil {
-		return err
-	}
-	const name = "ten paid orders"
-	newOperation := func(name string, f *orderFlow) *load.Op {
-		return load.NewOp(name, func(ctx context.Context, _ int, _ int64) error { return f.sell(ctx, ordersInGroup) })
-	}
-	condition := report.Condition{Experiment: "order", Clients: 1}
-	err = withOrderFlow(ctx, db, func(current *orderFlow) error {
-		return withOrderFlow(ctx, release.db, func(released *orderFlow) error {
-			return s.Compare(ctx, condition, s.Seconds(0.25), 21,
-				newOperation(name, current), newOperation(releasedPrefix+name, released))
-		})
-	})
-	if err != nil {
-		return err
-	}
-	current, released := s.Result.Lookup(condition, name), s.Result.Lookup(condition, releasedPrefix+name)
-	record := func(column string, series *report.Series) {
-		millis := series.Median(report.Database) / 1e3 / ordersInGroup
-		s.Record(report.Figure{Experiment: "order", Name: figureOrderTime, Column: column, Value: millis, Unit: "ms"})
-	}
-	record(columnGuard, current)
-	record(columnRelease, released)
-	if released.Median(report.Database) > 0 { // It is zero without /proc.
-		ratio := report.EstimateRatio(current, released, report.Database)
-		ratio.Name, ratio.Column = figureOrderTime, columnPerRelease
-		s.Record(ratio)
-	}
-	return nil
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/payonce/payonce/bench/internal/textbook"
 )
 
-// The overhead command has half of the latency experiment's rounds, and they are shorter by this factor.
+// The overhead command has fewer rounds than the latency experiment, and they are shorter by this factor.
 const (
-	overheadRounds = latencyRounds / 2
+	overheadRounds = 12
 	overheadLength = 0.7
 )
 
@@ -67,7 +67,7 @@ func (stage overheadStage) measure(ctx context.Context, s *suite.Suite, say func
 	if err := servers.startHandlerSets(ctx, stage.listHandlers(program)); err != nil {
 		return err
 	}
-	replay, err := usage{Name: waySQL}.prepareReplay(ctx, servers.clients[waySQL])
+	replay, err := usageSQL.prepareReplay(ctx, servers.clients[waySQL])
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (stage overheadStage) measure(ctx context.Context, s *suite.Suite, say func
 // listProbes returns the operations that time a round trip and a commit, without HTTP.
 func listProbes(conn *pgx.Conn) []*load.Op {
 	return []*load.Op{
-		load.NewOp(opEmptyStatement, func(ctx context.Context, _ int, _ int64) error { return conn.Ping(ctx) }),
+		newPing(opEmptyStatement, conn),
 		load.NewOp(opCommittedRow, func(ctx context.Context, _ int, _ int64) error {
 			_, err := conn.Exec(ctx, "INSERT INTO probes VALUES ($1)", uuid.NewString())
 			return err

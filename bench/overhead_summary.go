@@ -16,26 +16,18 @@ type summary struct {
 	lacksAppRole bool
 }
 
-type summaryRow struct{ label, way, route string }
-
-var summaryRows = []summaryRow{
-	{"floor: INSERT and UPDATE", waySQL, routeFloor},
-	{"textbook guard", waySQL, routeTextbookSQL},
-	{"the guard's SQL", waySQL, routeNewKey},
-	{"guard.start and guard.finish", wayPair, routeNewKey},
-	{"replay", waySQL, routeReplay},
-	{"proxy", wayProxy, routeNewKey},
-	{"guard's share of a charge", wayShare, routeNewKey},
-	{"whole charge", wayAPI, routeNewKey},
-}
-
-func (row summaryRow) compare() comparison {
-	for _, u := range usages {
-		if u.Name == row.way {
-			return u.compare(row.route)
-		}
-	}
-	return comparison{}
+var summaryRows = []struct {
+	label string
+	comparison
+}{
+	{"floor: INSERT and UPDATE", usageSQL.compare(routeFloor)},
+	{"textbook guard", usageSQL.compare(routeTextbookSQL)},
+	{"the guard's SQL", usageSQL.compare(routeNewKey)},
+	{"guard.start and guard.finish", usagePair.compare(routeNewKey)},
+	{"replay", usageSQL.compare(routeReplay)},
+	{"proxy", usageProxy.compare(routeNewKey)},
+	{"guard's share of a charge", usageShare.compare(routeNewKey)},
+	{"whole charge", usageAPI.compare(routeNewKey)},
 }
 
 func (s summary) format() string {
@@ -54,8 +46,8 @@ func (s summary) format() string {
 	line("added to a request, in ms", strings.Repeat(fmt.Sprintf("%8s%8s", "median", "p99"), len(paces)), goal)
 	margin := 0.0
 	for _, row := range summaryRows {
-		if cells, uncertain := s.formatCells(row.compare()); cells != "" {
-			line(row.label, cells, s.judge(row.compare()))
+		if cells, uncertain := s.formatCells(row.comparison); cells != "" {
+			line(row.label, cells, s.judge(row.comparison))
 			margin = max(margin, uncertain)
 		}
 	}
@@ -109,10 +101,23 @@ func (s summary) formatProbe(operation string) (cells string) {
 	return cells
 }
 
-// judge applies the rule of the manual's first table.
+// judge says whether an operation adds less than the budget. The result is "borderline" if both medians do, but not
+// both confidence intervals.
 func (s summary) judge(c comparison) string {
-	if s.noVerdict != nil {
-		return ""
+	isOver, isUnproven := false, map[string]bool{}
+	for _, at := range paces {
+		added, _ := s.result.Figure("latency", report.AddedName(c.operation, 50), at.Name)
+		isOver, isUnproven[at.Name] = isOver || added.Value >= budget, added.Interval[1] >= budget
 	}
-	return page{Result: s.result}.JudgeHeadline(headline{experiment: "latency", routes: []guardedRoute{{guard: c}}})
+	switch {
+	case s.noVerdict != nil:
+		return ""
+	case !isUnproven[backToBack.Name] && !isUnproven[paced.Name]:
+		return "yes"
+	case !isOver:
+		return "borderline"
+	case !isUnproven[backToBack.Name]:
+		return "only back to back"
+	}
+	return "no"
 }

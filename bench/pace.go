@@ -71,9 +71,10 @@ func (p pace) measure(ctx context.Context, s *suite.Suite, experiment string, gr
 	return s.ShowLast(len(ops))
 }
 
-// recordAdded records how much slower an operation is than its baseline. It skips an operation that was not measured.
+// recordAdded records how much slower an operation is than its baseline, unless it was not measured or is on record.
 func (p pace) recordAdded(s *suite.Suite, experiment string, c comparison) {
-	if condition := p.condition(experiment); s.Result.Lookup(condition, c.operation) != nil {
+	_, isRecorded := s.Result.Figure(experiment, report.AddedName(c.operation, 50), p.Name)
+	if condition := p.condition(experiment); !isRecorded && s.Result.Lookup(condition, c.operation) != nil {
 		s.RecordAdded(condition, p.Name, c.operation, c.baseline)
 	}
 }

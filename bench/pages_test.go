@@ -3,134 +3,159 @@
 package main
 
 import (
-	"bytes"
+	"io"
 	"os"
-	"slices"
+	"path/filepath"
+	"strings"
 	"testing"
+	"testing/fstest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
+	"github.com/payonce/payonce/bench/internal/suite"
 )
 
-func TestAPartialRunReportsOnlyWhatItShows(t *testing.T) {
+func TestPagesQuoteTheStoredRuns(t *testing.T) {
 	t.Parallel()
-	machine := map[string]string{"cpu": "Xeon", "cores": "2", "postgresql": "15.20 (Debian)", "flush": "90 µs (median)"}
-	r := &report.Result{
-		Parts: map[string]report.Part{"latency": {Commit: "abc1234", Machine: machine}},
-		Figures: []report.Figure{{
-			Experiment: "latency", Name: "proxy, new key: added p99", Column: paced.Name,
-			Value: 1, Interval: []float64{-0.5, 2.1}, Unit: "ms",
-		}},
-	}
-	files, err := renderFiles(r, os.DirFS(".."))
+	all, err := readRuns("results")
 	require.NoError(t, err)
-	require.Contains(t, files[documentFile], "| proxy | – | inconclusive (-0.5 to 2.1) |")
-	require.Contains(t, files[detailsFile],
-		"on commit `abc1234` (Xeon, 2 cores, PostgreSQL 15.20, disk flush 90 µs), `--only frameworks`: not measured")
+	for path, content := range renderRuns(t, all...) {
+		text, err := os.ReadFile("../" + path)
+		require.NoError(t, err)
+		require.Equal(t, content, string(text), "run `go run ./bench render`")
+	}
+	files, err := filepath.Glob("results/*")
+	require.NoError(t, err)
+	for i, r := range all {
+		require.Equal(t, r.nameFile(), filepath.Base(files[i]), "a processor has one run")
+	}
+	_, err = renderFiles(all, fstest.MapFS{"README.md": {}, "README.zh-CN.md": {}, "docs/operations.md": {}})
+	require.ErrorContains(t, err, "has no passage")
 
-	folder, printed, tables := t.TempDir(), new(bytes.Buffer), newTables()
-	require.NoError(t, r.Write(folder))
-	tables.SetArgs([]string{folder})
+	printed, tables := new(strings.Builder), newTables()
+	tables.SetArgs([]string{"results"})
 	tables.SetOut(printed)
 	require.NoError(t, tables.Execute())
-	require.Contains(t, printed.String(), "| proxy, new key: added p99, paced | 1.00 ms (-0.50 to 2.10) |")
+	require.Equal(t, len(all), strings.Count(printed.String(), "| proxy, new key: added p99, paced |"))
 }
 
-func TestTheConclusionFollowsTheFigures(t *testing.T) {
-	t.Parallel()
-	r := &report.Result{Parts: map[string]report.Part{"latency": {Commit: "abc1234"}, "frameworks": {Release: "0.1.0"}}}
-	add := func(experiment, name, column, unit string, value float64) {
+func renderRuns(t *testing.T, all ...run) map[string]string {
+	t.Helper()
+	files, err := renderFiles(all, os.DirFS(".."))
+	require.NoError(t, err)
+	return files
+}
+
+func makeRun(processor string, day int, experiments ...string) run {
+	r := run{&report.Result{Machine: map[string]string{"cpu": processor}, Parts: map[string]report.Part{}}}
+	for _, name := range experiments {
+		r.Parts[name] = report.Part{Commit: "abc1234", Started: time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)}
+	}
+	return r
+}
+
+// put stores a figure for each pace, with an interval of 0.1 on each side.
+func (r run) put(experiment, name string, values ...float64) {
+	for i, value := range values {
 		r.Figures = append(r.Figures, report.Figure{
-			Experiment: experiment, Name: name, Column: column, Unit: unit, Value: value, Interval: []float64{value - 0.1, value + 0.1},
+			Experiment: experiment, Name: name, Column: paces[i].Name,
+			Value: value, Interval: []float64{value - 0.1, value + 0.1},
 		})
 	}
-	for i, u := range usages {
-		for j, at := range paces {
-			add("latency", report.AddedName(nameOperation(u.Name, routeNewKey), 50), at.Name, "ms", 0.35+0.2*float64(i)+2*float64(j))
-			if u.Name == waySQL {
-				add("latency", report.AddedName(u.compare(routeFloor).operation, 50), at.Name, "ms", 0.3)
-			}
-		}
-	}
-	for i, f := range frameworks {
-		for j, at := range paces {
-			for k, m := range slices.Concat(modes[1:], modes[:1]) {
-				add("frameworks", report.AddedName(f.compare(m.Route).operation, 50), at.Name, "ms", 0.55+0.1*float64(i)+float64(j)+0.4*float64(k%2))
-				add("frameworks", report.AddedName(f.compare(m.Floor).operation, 50), at.Name, "ms", float64(i+k)/10)
-			}
-		}
-		for rival, ratio := range map[string]float64{"release transaction": 0.55 + 0.1*float64(i), routeIdempot: 1} {
-			add("frameworks", f.nameRatio(routeTransaction, rival), backToBack.Name, "×", ratio)
-			add("frameworks", report.AddedName(f.compare(rival).operation, 50), backToBack.Name, "ms", 3)
-		}
-	}
-	for route, counts := range map[string][2]float64{routeUnguarded: {3, 1}, routeTransaction: {4, 2}} {
-		add("distant", nameOperation("Django", route), figureRoundTrips, "", counts[0])
-		add("distant", nameOperation("Django", route), figureCommits, "", counts[1])
-	}
-	add("instructions", workloads[0].Name, columnGuard, "", 412_345)
-	add("instructions", workloads[0].Name, columnPerRelease, "×", 0.5)
-	files, err := renderFiles(r, os.DirFS(".."))
-	require.NoError(t, err)
-	for _, want := range []string{
-		"| Django | – | 1.75 ms (1.65 to 1.85) | – | 1.75 ms (1.65 to 1.85) | 1 / 1 | " +
-			"2.15 ms (2.05 to 2.25) | – | only back to back |",
-		"| proxy | 0.75 | 0.30 | 2.75 | 0.30 | only back to back |",
-		"median is 0.35 ms (0.25 to 0.45) back to back, and 2.35 ms (2.25 to 2.45) paced",
-	} {
-		require.Contains(t, files[documentFile], want)
-	}
-	for _, want := range []string{
-		"| Django | back to back | – | 0.75 ms (0.65 to 0.85) | 0.20 ms | 0.75 × (0.65 to 0.85) |",
-		"| Express with Prisma | back to back | 3.00 ms | – | 1.00 × (0.90 to 1.10) | – |",
-		"| floor adds | guard ÷ 0.1.0 |",
-		"| new key in the safe checkout | 412,000 | – |",
-	} {
-		require.Contains(t, files[detailsFile], want)
-	}
-	require.NotContains(t, files[detailsFile], "on Redis |", "a library that was not measured has no row")
-	require.Equal(t, "0.55 to 2.15", page{Result: r}.FormatRange("%.2f to %.2f", "Python"))
-	require.Contains(t, files[documentFile], "A package adds 0.6 to 2.")
-	require.Contains(t, files[documentFile],
-		"| payment API: the guard's share | 1.15 | – | 3.15 | – | only back to back |")
-	require.Contains(t, files["README.md"], "the guard takes 1.15 to 3.15 ms")
-	require.Contains(t, files["README.md"], "in every setup: every way to use payonce misses it.\n")
-	require.NotRegexp(t, "meets? it", files["README.md"])
-	require.Equal(t, "Intel Xeon, 2.00GHz", page{}.FormatProcessor("Intel(R) Xeon(R) Processor @ 2.00GHz"))
-	require.Contains(t, files["README.zh-CN.md"], "守卫占 1.15 至 3.15 ms")
-	_, err = page{Result: r}.fillPassage("README.md", "# A README without the line about latency")
-	require.Error(t, err)
 }
 
-func TestTheReadmeSaysYesOnlyIfEveryIntervalIsUnderTheBudget(t *testing.T) {
+func (r run) putAdded(experiment string, c comparison, medians ...float64) {
+	r.put(experiment, report.AddedName(c.operation, 50), medians...)
+}
+
+func TestTheGoalNeedsBothPaces(t *testing.T) {
 	t.Parallel()
-	for want, medians := range map[string][]float64{
-		"yes": {1, 1.85}, "borderline": {1, 1.95}, "only back to back": {1, 2}, "no": {1.95, 2.5}, notMeasured: {1},
+	for _, c := range []struct {
+		medians []float64
+		verdict string
+		count   goalCount
+	}{
+		{[]float64{1, 1.85}, "yes", goalCount{Met: 1, Proven: 1}},
+		{[]float64{1, 1.95}, "borderline", goalCount{Met: 1}},
+		{[]float64{1, 2}, "only back to back", goalCount{}},
+		{[]float64{2.5, 1}, "no", goalCount{}},
+		{[]float64{1.95, 2.5}, "no", goalCount{}},
 	} {
-		r := &report.Result{}
-		for i, median := range medians {
-			r.Figures = append(r.Figures, report.Figure{
-				Experiment: "latency", Name: wayPair + ", new key: added p50", Column: paces[i].Name,
-				Value: median, Interval: []float64{median - 0.1, median + 0.1},
-			})
-		}
-		require.Equal(t, want, page{Result: r}.JudgeHeadline(listHeadlines()[0]))
+		r := makeRun("Chip", 1, "latency")
+		r.putAdded("latency", setupPair.comparison, c.medians...)
+		require.Equal(t, c.count, r.CountGoal(ways))
+		require.Equal(t, c.verdict, summary{result: r.Result}.judge(setupPair.comparison))
 	}
+}
+
+func TestTheComparisonWithTheTextbookGuardFollowsTheFigures(t *testing.T) {
+	t.Parallel()
+	r, pair := makeRun("Chip", 1, "latency", "frameworks", "distant"), sqlDuels[0]
+	r.putAdded("latency", pair.guard, 1.2, 1.9)
+	r.putAdded("latency", pair.textbook, 1, 1.5)
+	fastAPI := listDuels()[len(sqlDuels)]
+	r.putAdded("frameworks", fastAPI.guard, 3, 2)
+	r.putAdded("frameworks", fastAPI.textbook, 2, 2.5)
+	for operation, trips := range map[string]float64{fastAPI.guard.operation: 4, fastAPI.textbook.operation: 8} {
+		count := report.Figure{Experiment: "distant", Name: operation, Column: figureRoundTrips, Value: trips}
+		r.Figures = append(r.Figures, count)
+	}
+	files := renderRuns(t, r)
+	require.Contains(t, files[documentFile], "| Chip | 1.20 / 1.00 | 1.90 / 1.50 | 1 | 0.40 ms |")
+	require.Contains(t, files[documentFile], "| Chip | 3.00 / 2.00 | 2.00 / 2.50 | 4 | 0.25 ms |")
+	require.Contains(t, files["README.md"], "once the database is 0.4 ms further away.")
+	require.NotContains(t, files[documentFile], "same data center")
+
+	sample := load.Sample{Histogram: load.NewHistogram(), Elapsed: 1}
+	require.NoError(t, sample.Histogram.RecordValue(400_000))
+	s := &suite.Suite{Result: r.Result}
+	require.NoError(t, s.Keep(backToBack.condition("distant"), opEmptyStatement, []load.Sample{sample}))
+	r.putAdded("distant", comparison{operation: opEmptyStatement}, 0.35, 0.5)
+	for i, ratios := range [][]float64{{0.8, 0.95}, {1.2, 1.05}} {
+		r.putAdded("distant", sqlDuels[i].guard, 2, 2.4)
+		r.put("distant", sqlDuels[i].ratio, ratios...)
+	}
+	r.putAdded("distant", pair.textbook, 2.5, 2.6)
+	files = renderRuns(t, r)
+	require.Contains(t, files[documentFile], "takes 0.40 ms back to back, which is 0.35 ms more")
+	require.Contains(t, files[documentFile], "(0.70 to 0.90) | payonce | 2.40 / 2.60 | 0.95 (0.85 to 1.05) | neither |")
+	require.Contains(t, files[documentFile], "(1.10 to 1.30) | textbook |")
+	require.Contains(t, files["README.md"], "0.5 ms further away, it adds 2.6 ms, and payonce's SQL 2.4 ms.")
+	require.Contains(t, files["README.zh-CN.md"], "再慢 0.5 ms 时，它增加 2.6 ms，纯 SQL 增加 2.4 ms。")
+}
+
+func TestTheSizingGuideMultipliesTheCostsOfTheNewestCapacity(t *testing.T) {
+	t.Parallel()
+	sell := func(r run, database time.Duration) run {
+		s, held := &suite.Suite{Result: r.Result, Out: io.Discard}, makeTrial(20*time.Second, time.Millisecond, 0)
+		held.last.work, held.wal = load.Work{Database: database, Server: 2500 * time.Millisecond}, 120e6
+		s.Figure("alipay", figureCapacity, 50, "orders/s", "")
+		recordTrials(s, "alipay", columnHeld, held)
+		return r
+	}
+	older, newer := sell(makeRun("A", 1, "alipay"), time.Second), sell(makeRun("B", 2, "alipay"), 4*time.Second)
+	files := renderRuns(t, older, newer)
+	for _, want := range []string{
+		"| 4.0 ms | 40 fully busy cores |", "| 2.5 ms | 25 fully busy cores |", "| 120.0 kB | 1,200 MB a second |",
+		"on the B at commit `abc1234`",
+	} {
+		require.Contains(t, files["docs/operations.md"], want)
+	}
+	require.NotContains(t, renderRuns(t, makeRun("A", 1, "alipay"))["docs/operations.md"], "fully busy cores")
 }
 
 func TestARatioToTheFloorMayGrowByATenth(t *testing.T) {
 	t.Parallel()
-	withRatio := func(last float64) *report.Result {
-		r := &report.Result{}
-		for _, w := range workloads {
-			r.Figures = append(r.Figures, report.Figure{Experiment: "instructions", Name: w.Name, Column: columnPerFloor, Value: 2})
-		}
-		r.Figures = append(r.Figures,
-			report.Figure{Experiment: "order", Name: figureWholeOrder, Column: columnPerFloor, Value: last})
+	withRatio := func(ratio float64) run {
+		r := makeRun("Chip", 1, "order")
+		r.Figures = []report.Figure{{Experiment: "order", Name: figureWholeOrder, Column: columnPerFloor, Value: ratio}}
 		return r
 	}
-	require.NoError(t, compareInstructions(withRatio(2), withRatio(2.19)))
-	require.ErrorContains(t, compareInstructions(withRatio(2), withRatio(2.21)), "whole paid order to its floor has grown")
-	require.ErrorContains(t, compareInstructions(&report.Result{}, withRatio(2)), "lacks the instructions")
+	stored := runs{makeRun("Other", 2, "latency"), withRatio(2)}
+	require.NoError(t, compareInstructions(stored, withRatio(2.19).Result))
+	require.ErrorContains(t, compareInstructions(stored, withRatio(2.21).Result), "paid order to its floor has grown")
+	require.ErrorContains(t, compareInstructions(nil, withRatio(2).Result), "lacks the instructions")
 }

@@ -10,11 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-// The paths of the handlers that call the pair, in today's database and in that of comparedRelease.
-const (
-	pairPath         = "/pair"
-	releasedPairPath = "/released-pair"
-)
+const pairPath = "/pair"
 
 // pairResponse is an HTTP response as guard.start and guard.finish describe it.
 type pairResponse struct {

@@ -4,6 +4,7 @@ package main
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -11,25 +12,54 @@ import (
 func TestCapacityIsFoundWithinAnEighth(t *testing.T) {
 	t.Parallel()
 	for _, limit := range []float64{13, 199, 200, 777, 50_000} {
-		for _, estimate := range []float64{0, 150, 1000} {
-			found, err := searchCapacity(estimate, func(rate float64) (bool, error) { return rate <= limit, nil })
-			require.NoError(t, err)
-			require.LessOrEqual(t, found, limit)
-			require.Greater(t, found*9/8, limit)
-		}
+		found, err := searchCapacity(func(rate float64) (bool, error) { return rate <= limit, nil })
+		require.NoError(t, err)
+		require.LessOrEqual(t, found, limit)
+		require.Greater(t, found*9/8, limit)
 	}
-	_, err := searchCapacity(0, func(float64) (bool, error) { return false, nil })
+	_, err := searchCapacity(func(float64) (bool, error) { return false, nil })
 	require.ErrorContains(t, err, "does not sustain")
 }
 
-func TestAGoodEstimateShortensTheSearch(t *testing.T) {
-	t.Parallel()
-	for _, limit := range []float64{250, 300, 370} {
-		trials := 0
-		_, err := searchCapacity(300, func(rate float64) (bool, error) { trials++; return rate <= limit, nil })
-		require.NoError(t, err)
-		require.Equal(t, 3, trials)
+// makeTrial has 1,000 buyers, of whom the last quarter wait for lateWait and the others for 250 ms.
+func makeTrial(window, lateWait time.Duration, rejections int) *trial {
+	t := newTrial()
+	t.last.at = t.first.at.Add(window)
+	for number := range 1000 {
+		t.counts[arrived].Add(1)
+		switch {
+		case number < rejections:
+			t.counts[rejected].Add(1)
+		case number < 750:
+			t.latencies[charged].Record(250 * time.Millisecond)
+		default:
+			t.latencies[charged].Record(lateWait)
+			t.latencies[chargedLate].Record(lateWait)
+		}
 	}
+	t.last.counts[arrived], t.last.counts[rejected] = 1000, float64(rejections)
+	return t
+}
+
+func TestACapacityHasKeptItsLimitsForTwentySeconds(t *testing.T) {
+	t.Parallel()
+	const quick, slow = 300 * time.Millisecond, 500 * time.Millisecond
+	require.True(t, makeTrial(20*time.Second, quick, 10).isCapacity())
+	require.False(t, makeTrial(19*time.Second, quick, 0).isCapacity(), "too short")
+	require.False(t, makeTrial(20*time.Second, quick, 11).isCapacity(), "too many rejected")
+	require.False(t, makeTrial(20*time.Second, slow, 0).isCapacity(), "a queue is growing")
+}
+
+func TestCPUTimeIsDividedByTheServedBuyers(t *testing.T) {
+	t.Parallel()
+	overloaded := makeTrial(10*time.Second, time.Second, 500)
+	overloaded.last.work.Database, overloaded.last.work.Own = 3*time.Second, time.Second
+	values := map[string]float64{}
+	for _, f := range overloaded.listFigures() {
+		values[f.Name] = f.Value
+	}
+	require.InDelta(t, 6, values["PostgreSQL's CPU time per served buyer"], 1e-9)
+	require.InDelta(t, 25, values["the simulator's share of all CPU time, with buyers and shop"], 1e-9)
 }
 
 func TestBuyersHaveTheDocumentedMix(t *testing.T) {

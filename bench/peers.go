@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strconv"
 
 	"github.com/payonce/payonce/bench/internal/report"
@@ -37,7 +38,7 @@ func measurePeers(ctx context.Context, s *suite.Suite) error {
 	if err := run.Run(); err != nil {
 		return fmt.Errorf("run the comparison: %w", err)
 	}
-	found, err := report.Read(folder)
+	found, err := report.Read(filepath.Join(folder, report.FileName))
 	if err != nil {
 		return err
 	}

@@ -94,12 +94,6 @@ func (i *installation) stop() {
 	}
 }
 
-// configureStripe returns the variables for the simulated Stripe at an address. Unlike the wallets, it needs no RSA
-// signatures, which take CPU time from the server.
-func configureStripe(keys *pspsim.Keys, address string) []string {
-	return configureProvider(keys, "stripe", address)
-}
-
 // configureProvider returns the variables for one simulated provider at an address.
 func configureProvider(keys *pspsim.Keys, provider, address string) []string {
 	var environment []string

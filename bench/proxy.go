@@ -26,10 +26,10 @@ func serveUpstream(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(guardops.Response().Body)
 }
 
-func (i *installation) startProxy(ctx context.Context, upstream string, environment ...string) (*harness, error) {
+func (i *installation) startProxy(ctx context.Context, upstream string) (*harness, error) {
 	routes := filepath.Join(i.logDir, "routes.yaml")
 	if err := os.WriteFile(routes, []byte(proxyRoutes), 0o600); err != nil {
 		return nil, fmt.Errorf("write the routes file: %w", err)
 	}
-	return i.start(ctx, "", environment, "proxy", "--upstream", "http://"+upstream, "--routes", routes)
+	return i.start(ctx, "", nil, "proxy", "--upstream", "http://"+upstream, "--routes", routes)
 }

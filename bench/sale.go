@@ -15,7 +15,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/suite"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
@@ -166,73 +165,14 @@ func (w *sale) verify(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("count what was sold: %w", err)
 		}
-		if taken := len(w.provider.Ledger()); taken == 0 || orders != taken || confirmations != taken || sold != taken {
+		taken := len(w.provider.Ledger())
+		units := taken
+		if w.omitsItems {
+			units = 0
+		}
+		if taken == 0 || orders != taken || confirmations != taken || sold != units {
 			return fmt.Errorf("the provider took %d payments, with %d paid orders, %d confirmations and %d units sold", taken, orders, confirmations, sold)
 		}
 		return nil
 	})
-}
-
-// event is a step in the life of an order.
-type event int
-
-const (
-	arrived    event = iota
-	charged          // the charge was created, so the buyer can pay
-	rejected         // 503
-	failed           // another 5xx, or no response in time
-	paid             // the buyer paid at the provider
-	confirmed        // the shop got the confirmation webhook
-	leftOrder        // the buyer abandoned the order before charging it
-	leftCharge       // the buyer abandoned the order after charging it
-	closedOrder
-	eventKinds
-)
-
-// trial counts the events of the buyers who arrive in one period, at one rate.
-type trial struct {
-	counts    [eventKinds]atomic.Int64
-	latencies [eventKinds]*load.Recorder
-	// first and last are taken at the start and at the end of the measured window, which follows a warm-up.
-	first, last snapshot
-	memory      int
-	// wal is the number of bytes that all of the trial's buyers caused.
-	wal int64
-}
-
-type snapshot struct {
-	at     time.Time
-	counts [eventKinds]float64
-	work   load.Work
-}
-
-func newTrial() *trial {
-	t := &trial{}
-	for e := range t.latencies {
-		t.latencies[e] = load.NewRecorder()
-	}
-	return t
-}
-
-func (t *trial) record(e event, since time.Time) {
-	t.latencies[e].Record(time.Since(since))
-	t.counts[e].Add(1)
-}
-
-func (t *trial) takeSnapshot(work load.Work) snapshot {
-	taken := snapshot{at: time.Now(), work: work}
-	for e := range taken.counts {
-		taken.counts[e] = float64(t.counts[e].Load())
-	}
-	return taken
-}
-
-// perSecond is the rate of an event within the window.
-func (t *trial) perSecond(e event) float64 {
-	return (t.last.counts[e] - t.first.counts[e]) / t.last.at.Sub(t.first.at).Seconds()
-}
-
-// percent returns how often an event occurred, as a percentage of all arrivals.
-func (t *trial) percent(e event) float64 {
-	return 100 * float64(t.counts[e].Load()) / float64(t.counts[arrived].Load())
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/bench/internal/report"
@@ -16,13 +15,11 @@ const (
 	// manyClients is the number of clients in the throughput experiments.
 	manyClients      = 64
 	throughputRounds = 11
-	ofUnbatched      = ", batching off"
 )
 
-// measureServers runs the real serve and proxy commands. It measures one client's latency with and without batching. It
-// then measures their maximum throughput.
+// measureServers measures the maximum throughput of the real serve and proxy commands.
 func measureServers(ctx context.Context, s *suite.Suite) error {
-	keys, err := pspsim.NewKeys()
+	keys, err := newProviderKeys()
 	if err != nil {
 		return err
 	}
@@ -36,43 +33,21 @@ func measureServers(ctx context.Context, s *suite.Suite) error {
 		return err
 	}
 	defer stopBackend()
-	startBoth := func(i *installation, suffix string, environment ...string) ([]*load.Op, error) {
-		api, err := i.start(ctx, "", append(configureStripe(keys, backend), environment...), "serve")
-		if err != nil {
-			return nil, err
-		}
-		proxy, err := i.startProxy(ctx, backend, environment...)
-		if err != nil {
-			return nil, err
-		}
-		return []*load.Op{
-			load.NewOp("proxy"+suffix, proxy.postNew("/pay", body)),
-			load.NewOp("serve"+suffix, api.postNew("/v1/charges", encodeCardCharge)),
-		}, nil
-	}
-
 	current, err := installCurrent(ctx, s, "bench_servers")
 	if err != nil {
 		return err
 	}
 	defer current.stop()
-	batched, err := startBoth(current, "")
+	api, err := current.start(ctx, "", configureProvider(keys, "stripe", backend), "serve")
 	if err != nil {
 		return err
 	}
-	unbatched, err := startBoth(current, ofUnbatched, "PAYONCE_BATCH_SIZE=1")
+	proxy, err := current.startProxy(ctx, backend)
 	if err != nil {
 		return err
 	}
-	condition := report.Condition{Experiment: "servers", Clients: 1}
-	if err := s.Compare(ctx, condition, s.Seconds(0.1), 40, slices.Concat(batched, unbatched)...); err != nil {
-		return err
-	}
-	for i, op := range batched {
-		s.RecordRatio(condition, op.Name, unbatched[i].Name, report.P50)
-	}
-	condition.Clients = manyClients
-	return s.Compare(ctx, condition, s.Seconds(0.8), throughputRounds, batched...)
+	return s.Compare(ctx, report.Condition{Experiment: "servers", Clients: manyClients}, s.Seconds(0.8), throughputRounds,
+		load.NewOp("proxy", proxy.postNew("/pay", body)), load.NewOp("serve", api.postNew("/v1/charges", encodeCardCharge)))
 }
 
 // encodeCardCharge returns the body of a card charge that succeeds immediately. A pending charge would leave

@@ -44,7 +44,15 @@ func addSQLRoutes(routes *http.ServeMux, pool *pgxpool.Pool) {
 	}
 	handle(routeTextbookSQL, func(w http.ResponseWriter, r *http.Request, key string, body []byte) error {
 		request, response := describe(key, body), guard.Response{Status: http.StatusNoContent}
-		if err := textbook.Claim(r.Context(), pool, request); err != nil {
+		stored, err := textbook.Find(r.Context(), pool, request)
+		if err != nil {
+			return err
+		}
+		if stored != nil {
+			httpserver.WriteReplay(w, *stored)
+			return nil
+		}
+		if err := textbook.Insert(r.Context(), pool, request); err != nil {
 			return err
 		}
 		if err := textbook.StoreResponse(r.Context(), pool, request, response); err != nil {

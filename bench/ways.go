@@ -34,26 +34,25 @@ const (
 	routeReplay    = "replay"
 	routeReleased  = releasedPrefix + routeNewKey
 	// routeTextbookSQL is the guard that a reader would write by hand: a SELECT, an INSERT and an UPDATE.
-	routeTextbookSQL = "textbook SQL"
+	routeTextbookSQL    = "textbook SQL"
+	routeTextbookReplay = "textbook replay"
 )
 
 // usage is one way of using the guard without a package.
 type usage struct {
 	Name string
-	// Each usage is compared with two reference routes. routeUnguarded has no
-	// guard, and routeFloor does only the minimum database work of a guard. A usage that lacks one of these routes
-	// borrows another usage's measurements. floorOf names that other usage for routeFloor, and baselineOf names it for
-	// routeUnguarded.
-	floorOf, baselineOf string
+	// baselineOf names the usage whose routeUnguarded is subtracted, if this one has none.
+	baselineOf string
 }
 
-var usages = []usage{
-	{Name: waySQL},
-	{Name: wayPair, floorOf: waySQL, baselineOf: waySQL},
-	{Name: wayProxy, floorOf: waySQL},
-	{Name: wayAPI, floorOf: waySQL, baselineOf: waySQL},
-	{Name: wayShare},
-}
+var (
+	usageSQL   = usage{Name: waySQL}
+	usagePair  = usage{Name: wayPair, baselineOf: waySQL}
+	usageProxy = usage{Name: wayProxy}
+	usageAPI   = usage{Name: wayAPI, baselineOf: waySQL}
+	usageShare = usage{Name: wayShare}
+	usages     = []usage{usageSQL, usagePair, usageProxy, usageAPI, usageShare}
+)
 
 func nameOperation(way, route string) string { return way + ", " + route }
 
@@ -62,11 +61,8 @@ type comparison struct{ operation, baseline string }
 
 // compare pairs one of u's routes with the unguarded route that is its baseline.
 func (u usage) compare(route string) comparison {
-	if route == routeFloor && u.floorOf != "" {
-		return usage{Name: u.floorOf}.compare(route)
-	}
 	baseline := routeUnguarded
-	if route == routeReleased && u.Name != wayPair { // The pair is only SQL, so one process serves both of its versions.
+	if route == routeReleased {
 		baseline = releasedPrefix + baseline
 	}
 	return comparison{nameOperation(u.Name, route), nameOperation(cmp.Or(u.baselineOf, u.Name), baseline)}
@@ -103,7 +99,7 @@ func (u usage) listOperations(f *fleet) (ops []*load.Op) {
 		add(routeReleased, rival, routePaths[routeNewKey])
 	case wayPair:
 		add(routeNewKey, h, pairPath)
-		add(routeReleased, rival, releasedPairPath)
+		add(routeReleased, rival, pairPath)
 	case wayProxy:
 		add(routeUnguarded, h, "/off")
 		add(routeNewKey, h, "/capture")
@@ -189,9 +185,8 @@ func startFleet(ctx context.Context, current, release *installation, t twins) (*
 		if err != nil {
 			return f, err
 		}
-		own.ways = append(own.ways, rivalPrefix+wayPair)
-		own.environment = []string{releaseVariable + "=" + release.db.AppURL}
-		sets = append(sets, handlerSet{released, release.db, []string{rivalPrefix + waySQL, rivalPrefix + wayAPI}, nil})
+		ways := []string{rivalPrefix + waySQL, rivalPrefix + wayPair, rivalPrefix + wayAPI}
+		sets = append(sets, handlerSet{released, release.db, ways, nil})
 	}
 	var starting errgroup.Group
 	starting.Go(func() error { // The proxies share their routes file, so they start in turn.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"syscall"
 
@@ -73,7 +74,7 @@ func run(ctx context.Context, scale float64, quick bool, dataDir, out string) er
 	if out == "" {
 		return nil
 	}
-	return s.Result.Write(out)
+	return s.Result.Write(filepath.Join(out, report.FileName))
 }
 
 // openPeers starts all peers. After an error it still returns those that started, so that the caller can close them.

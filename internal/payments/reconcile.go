@@ -132,6 +132,7 @@ func (s *Service) runTask(ctx context.Context, task taskRow, claimedAt time.Time
 		}
 		span.End()
 	}()
+	// The limit counts tasks, not calls: a close takes two calls at Alipay and Stripe.
 	s.AwaitTurn(ctx, m.Account, m.Provider)
 	a := attempt{Service: s, movement: m, respond: respond, claimedAt: claimedAt, unattended: true}
 	if task.task == sendTask || task.task == resendTask {

@@ -3,7 +3,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"log"
 	"net/http"
 	"os"
@@ -33,18 +32,14 @@ func main() {
 
 	gin.SetMode(gin.ReleaseMode)
 	router := gin.New()
-	router.POST("/unguarded", handle(plain, insertOrder))
-	router.POST("/transaction-floor", handle(plain, insertWithTransactionFloor))
-	router.POST("/separate-floor", handle(plain, insertWithSeparateFloor))
-	router.POST("/transaction", guardgin.Record, guardgin.Middleware(g, readUser, guardgorm.Join(guarded)), handle(guarded, insertOrder))
-	router.POST("/separate", guardgin.Record, guardgin.Middleware(g, readUser), handle(plain, insertOrder))
+	router.POST("/unguarded", handle(plain))
+	router.POST("/transaction", guardgin.Record, guardgin.Middleware(g, readUser, guardgorm.Join(guarded)), handle(guarded))
+	router.POST("/separate", guardgin.Record, guardgin.Middleware(g, readUser), handle(plain))
 	note := guard.Note(func(r *http.Request, _ []byte) any {
 		return map[string]string{"kind": "checkout", "order": r.Header.Get("Idempotency-Key")}
 	})
 	checkout := guardgin.Middleware(g, readUser, guardgorm.Join(guarded), note, guard.Recovers())
-	router.POST("/checkout", guardgin.Record, checkout, deriveReference, handle(guarded, insertOrder))
-	router.GET("/unguarded-read", findOrder(plain))
-	router.GET("/transaction-read", findOrder(guarded))
+	router.POST("/checkout", guardgin.Record, checkout, deriveReference, handle(guarded))
 	log.Fatal(router.Run("127.0.0.1:" + os.Getenv("PORT")))
 }
 
@@ -62,13 +57,14 @@ func connect() *gorm.DB {
 	return db
 }
 
-func handle(db *gorm.DB, insert func(*gorm.DB, *order) error) gin.HandlerFunc {
+// handle opens no transaction, because GORM already wraps each write in one.
+func handle(db *gorm.DB) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		var o order
 		if c.BindJSON(&o) != nil {
 			return
 		}
-		if err := insert(db.WithContext(c), &o); err != nil {
+		if err := db.WithContext(c).Create(&o).Error; err != nil {
 			c.JSON(http.StatusInternalServerError, gin.H{"error": err.Error()})
 			return
 		}
@@ -77,44 +73,3 @@ func handle(db *gorm.DB, insert func(*gorm.DB, *order) error) gin.HandlerFunc {
 }
 
 func deriveReference(c *gin.Context) { guard.FromContext(c.Request.Context()).Reference("charge") }
-
-func findOrder(db *gorm.DB) gin.HandlerFunc {
-	return func(c *gin.Context) {
-		var orders []order
-		if err := db.WithContext(c).Find(&orders, 1).Error; err != nil {
-			c.JSON(http.StatusInternalServerError, gin.H{"error": err.Error()})
-			return
-		}
-		c.JSON(http.StatusOK, len(orders) > 0)
-	}
-}
-
-// insertOrder opens no transaction, because GORM already wraps each write in one.
-func insertOrder(db *gorm.DB, o *order) error { return db.Create(o).Error }
-
-func claimFloorKey(db *gorm.DB, o *order) error {
-	_, err := db.Statement.ConnPool.ExecContext(db.Statement.Context, "INSERT INTO floor_keys (key) VALUES ($1)", o.OrderID)
-	return err
-}
-
-func insertAndStore(db *gorm.DB, o *order) error {
-	if err := insertOrder(db, o); err != nil {
-		return err
-	}
-	_, err := db.Statement.ConnPool.ExecContext(db.Statement.Context, "UPDATE floor_keys SET body = $1 WHERE key = $2", fmt.Append(nil, o.ID), o.OrderID)
-	return err
-}
-
-func insertWithTransactionFloor(db *gorm.DB, o *order) error {
-	if err := claimFloorKey(db, o); err != nil {
-		return err
-	}
-	return db.Transaction(func(tx *gorm.DB) error { return insertAndStore(tx, o) })
-}
-
-func insertWithSeparateFloor(db *gorm.DB, o *order) error {
-	if err := claimFloorKey(db, o); err != nil {
-		return err
-	}
-	return insertAndStore(db, o)
-}

@@ -5,18 +5,14 @@ import os
 from typing import Any
 
 import django
-import psycopg
 from django.conf import settings
 from django.core.wsgi import get_wsgi_application
-from django.db import connection, models, transaction
+from django.db import models, transaction
 from django.http import HttpRequest, JsonResponse
 from django.test import override_settings
 from django.urls import path
 from payonce.django import Guard, get_claim
 from psycopg.conninfo import conninfo_to_dict
-
-CLAIM = "INSERT INTO floor_keys (key) VALUES (%s)"
-STORE = "UPDATE floor_keys SET body = %s WHERE key = %s"
 
 options = conninfo_to_dict(os.environ["DATABASE_URL"])
 settings.configure(
@@ -51,46 +47,14 @@ def create_order(request: HttpRequest) -> JsonResponse:
     return JsonResponse({"id": order.pk}, status=201)
 
 
-def execute_on_driver(statement: str, *values: object) -> None:
-    connection.ensure_connection()
-    driver = connection.connection
-    # Django turns prepared statements off. Turn them on for this statement only, so that the other routes are not
-    # affected.
-    threshold, driver.prepare_threshold = driver.prepare_threshold, 0
-    with psycopg.Cursor(driver) as cursor:
-        cursor.execute(statement.encode(), values)
-    driver.prepare_threshold = threshold
-
-
 def create_unguarded(request: HttpRequest) -> JsonResponse:
     with transaction.atomic():
         return create_order(request)
 
 
-def create_with_transaction_floor(request: HttpRequest) -> JsonResponse:
-    key = request.META["HTTP_IDEMPOTENCY_KEY"]
-    execute_on_driver(CLAIM, key)
-    with transaction.atomic():
-        response = create_order(request)
-        execute_on_driver(STORE, response.content, key)
-    return response
-
-
-def create_with_separate_floor(request: HttpRequest) -> JsonResponse:
-    key = request.META["HTTP_IDEMPOTENCY_KEY"]
-    execute_on_driver(CLAIM, key)
-    response = create_unguarded(request)
-    execute_on_driver(STORE, response.content, key)
-    return response
-
-
 def check_out(request: HttpRequest) -> JsonResponse:
     get_claim(request).reference("charge")
     return create_order(request)
-
-
-def find_order(request: HttpRequest) -> JsonResponse:
-    return JsonResponse({"found": Order._default_manager.filter(pk=1).exists()})
 
 
 def write_note(request: HttpRequest) -> dict[str, str]:
@@ -103,12 +67,8 @@ def read_user(request: HttpRequest) -> str:
 
 urlpatterns = [
     path("unguarded", create_unguarded),
-    path("transaction-floor", create_with_transaction_floor),
-    path("separate-floor", create_with_separate_floor),
     path("transaction", guard.route(scope=read_user, transaction=True)(create_order)),
     path("checkout", guard.route(scope=read_user, transaction=True, note=write_note, recovers=True)(check_out)),
-    path("unguarded-read", find_order),
-    path("transaction-read", find_order),
     path("separate", guard.route(scope=read_user)(create_unguarded)),
 ]
 
@@ -119,5 +79,5 @@ with override_settings(MIDDLEWARE=[]):
 
 
 def app(environ: dict[str, Any], start_response: Any) -> Any:
-    is_guarded = environ["PATH_INFO"] in ("/checkout", "/transaction", "/transaction-read", "/separate")
+    is_guarded = environ["PATH_INFO"] in ("/checkout", "/transaction", "/separate")
     return (guarded_app if is_guarded else plain_app)(environ, start_response)

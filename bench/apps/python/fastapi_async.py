@@ -4,7 +4,7 @@ import os
 from typing import Any
 
 from fastapi import Depends, FastAPI
-from fastapi_async_plain import create_unguarded, find_order, get_db, insert_order
+from fastapi_async_plain import create_unguarded, get_db, insert_order
 from fastapi_shared import read_user, write_note
 from payonce import Claim, Guard
 from sqlalchemy.ext.asyncio import AsyncSession
@@ -12,7 +12,6 @@ from sqlalchemy.ext.asyncio import AsyncSession
 app = FastAPI()
 guard = Guard(os.environ["DATABASE_URL"])
 guard.attach(app)
-app.get("/transaction-read")(find_order)
 
 
 @app.post("/transaction", status_code=201)

@@ -15,9 +15,6 @@ from sqlalchemy import make_url
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from starlette.types import Receive, Scope, Send
 
-CLAIM = "INSERT INTO floor_keys (key) VALUES ($1)"
-STORE = "UPDATE floor_keys SET body = $1 WHERE key = $2"
-
 # The peer's middleware gets its own app, so that it does not slow down the routes that it is compared with.
 plain, peer = FastAPI(), FastAPI()
 # Asyncpg does not accept the URL's sslmode.
@@ -44,33 +41,6 @@ async def insert_order(db: AsyncSession, body: dict[str, Any]) -> dict[str, int]
 async def create_unguarded(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
     response = await insert_order(db, body)
     await db.commit()
-    return response
-
-
-async def execute_on_driver(db: AsyncSession, statement: str, *values: object) -> None:
-    """Runs a statement directly on asyncpg.
-
-    If the session has begun a transaction on the server, the statement joins it. Otherwise it commits immediately.
-    """
-    connection = await db.connection()
-    driver: Any = (await connection.get_raw_connection()).driver_connection
-    await driver.execute(statement, *values)
-
-
-@plain.post("/transaction-floor", status_code=201, dependencies=[Depends(read_user)])
-async def create_with_transaction_floor(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
-    await execute_on_driver(db, CLAIM, body["order_id"])
-    response = await insert_order(db, body)
-    await execute_on_driver(db, STORE, str(response).encode(), body["order_id"])
-    await db.commit()
-    return response
-
-
-@plain.post("/separate-floor", status_code=201, dependencies=[Depends(read_user)])
-async def create_with_separate_floor(body: dict[str, Any], db: AsyncSession = Depends(get_db)) -> dict[str, int]:
-    await execute_on_driver(db, CLAIM, body["order_id"])
-    response = await create_unguarded(body, db)
-    await execute_on_driver(db, STORE, str(response).encode(), body["order_id"])
     return response
 
 
@@ -105,11 +75,6 @@ async def create_with_separate_textbook(
     body: dict[str, Any], key: textbook.Key = Depends(textbook.read_key), db: AsyncSession = Depends(get_db)
 ) -> Response:
     return await run_once(db, key, lambda: create_unguarded(body, db))
-
-
-@plain.get("/unguarded-read")
-async def find_order(db: AsyncSession = Depends(get_db)) -> bool:
-    return await db.get(Order, 1) is not None
 
 
 async def app(scope: Scope, receive: Receive, send: Send) -> None:

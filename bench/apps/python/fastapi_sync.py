@@ -5,14 +5,13 @@ from typing import Any
 
 from fastapi import Depends, FastAPI
 from fastapi_shared import read_user, write_note
-from fastapi_sync_plain import create_unguarded, find_order, get_db, insert_order
+from fastapi_sync_plain import create_unguarded, get_db, insert_order
 from payonce import Claim, Guard
 from sqlalchemy.orm import Session
 
 app = FastAPI()
 guard = Guard(os.environ["DATABASE_URL"])
 guard.attach(app)
-app.get("/transaction-read")(find_order)
 
 
 @app.post("/transaction", status_code=201)

@@ -1,27 +1,22 @@
 """FastAPI with a synchronous SQLAlchemy session on psycopg: the routes without payonce."""
 
+import json
 import os
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, cast
 
 import textbook
-from fastapi import Depends, FastAPI, Request, Response
-from fastapi.responses import JSONResponse
+from fastapi import Depends, FastAPI
 from fastapi_shared import Order, read_user
 from sqlalchemy import create_engine, make_url
 from sqlalchemy.orm import Session
 
-CLAIM = "INSERT INTO floor_keys (key) VALUES (%s)"
-STORE = "UPDATE floor_keys SET body = %s WHERE key = %s"
-
 app = FastAPI()
-url = make_url(os.environ["DATABASE_URL"]).set(drivername="postgresql+psycopg")
-# A read ends with a rollback, which makes psycopg deallocate its statements. So mixed traffic has its own engine.
-engines = {b"": create_engine(url), b"mixed": create_engine(url)}
+engine = create_engine(make_url(os.environ["DATABASE_URL"]).set(drivername="postgresql+psycopg"))
 
 
-def get_db(request: Request) -> Iterator[Session]:
-    with Session(engines[request.scope["query_string"]]) as db:
+def get_db() -> Iterator[Session]:
+    with Session(engine) as db:
         yield db
 
 
@@ -39,65 +34,37 @@ def create_unguarded(body: dict[str, Any], db: Session = Depends(get_db)) -> dic
     return response
 
 
-def execute_on_driver(db: Session, statement: str, *values: object, commits: bool) -> None:
-    driver: Any = db.connection().connection.driver_connection
-    if commits:
-        driver.autocommit = True
-    driver.execute(statement, values, prepare=True)
-    if commits:
-        driver.autocommit = False
+def run_once(db: Session, key: textbook.Key, work: Callable[[], dict[str, int]]) -> dict[str, int]:
+    """The textbook guard. Whatever the work leaves uncommitted commits with its response.
 
-
-@app.post("/transaction-floor", status_code=201, dependencies=[Depends(read_user)])
-def create_with_transaction_floor(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
-    execute_on_driver(db, CLAIM, body["order_id"], commits=True)
-    response = insert_order(db, body)
-    execute_on_driver(db, STORE, str(response).encode(), body["order_id"], commits=False)
-    db.commit()
-    return response
-
-
-@app.post("/separate-floor", status_code=201, dependencies=[Depends(read_user)])
-def create_with_separate_floor(body: dict[str, Any], db: Session = Depends(get_db)) -> dict[str, int]:
-    execute_on_driver(db, CLAIM, body["order_id"], commits=True)
-    response = create_unguarded(body, db)
-    execute_on_driver(db, STORE, str(response).encode(), body["order_id"], commits=True)
-    return response
-
-
-def run_once(db: Session, key: textbook.Key, work: Callable[[], dict[str, int]]) -> Response:
-    """The textbook guard. Whatever the work leaves uncommitted commits with its response."""
+    It returns a dict, as the other routes do, so that FastAPI validates every route's result in a worker thread.
+    """
     if stored := db.execute(textbook.FIND, key).first():
-        return textbook.replay(stored, key)
+        return cast(dict[str, int], textbook.replay(stored, key))  # FastAPI sends a Response as it is.
     if not db.execute(textbook.CLAIM, key).first():
         raise textbook.conflict()
     db.commit()
     try:
-        response = JSONResponse(work(), status_code=201)
+        response = work()
     except Exception:
         db.rollback()
         db.execute(textbook.RELEASE, key)
         db.commit()
         raise
-    db.execute(textbook.STORE, textbook.describe(response, key))
+    db.execute(textbook.STORE, {"key": key["key"], "status": 201, "body": json.dumps(response)})
     db.commit()
     return response
 
 
-@app.post("/transaction-textbook")
+@app.post("/transaction-textbook", status_code=201)
 def create_with_transaction_textbook(
     body: dict[str, Any], key: textbook.Key = Depends(textbook.read_key), db: Session = Depends(get_db)
-) -> Response:
+) -> dict[str, int]:
     return run_once(db, key, lambda: insert_order(db, body))
 
 
-@app.post("/separate-textbook")
+@app.post("/separate-textbook", status_code=201)
 def create_with_separate_textbook(
     body: dict[str, Any], key: textbook.Key = Depends(textbook.read_key), db: Session = Depends(get_db)
-) -> Response:
+) -> dict[str, int]:
     return run_once(db, key, lambda: create_unguarded(body, db))
-
-
-@app.get("/unguarded-read")
-def find_order(db: Session = Depends(get_db)) -> bool:
-    return db.get(Order, 1) is not None

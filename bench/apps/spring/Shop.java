@@ -4,14 +4,11 @@ import io.github.payonce.guard.Claim;
 import io.github.payonce.spring.Idempotent;
 import jakarta.persistence.EntityManager;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
 import java.util.Map;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.builder.SpringApplicationBuilder;
 import org.springframework.http.HttpStatus;
-import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.support.TransactionTemplate;
-import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.ResponseStatus;
@@ -23,12 +20,10 @@ import org.springframework.web.bind.annotation.RestController;
 @ResponseStatus(HttpStatus.CREATED)
 public class Shop {
     private final EntityManager entities;
-    private final JdbcTemplate jdbc;
     private final TransactionTemplate transactions;
 
-    public Shop(EntityManager entities, JdbcTemplate jdbc, TransactionTemplate transactions) {
+    public Shop(EntityManager entities, TransactionTemplate transactions) {
         this.entities = entities;
-        this.jdbc = jdbc;
         this.transactions = transactions;
     }
 
@@ -49,18 +44,6 @@ public class Shop {
         return commitOrder(body);
     }
 
-    @PostMapping("/transaction-floor")
-    public Map<String, Integer> createWithTransactionFloor(@RequestBody Map<String, String> body) {
-        claimFloorKey(body);
-        return transactions.execute(status -> storeFloorResponse(body, insertOrder(body)));
-    }
-
-    @PostMapping("/separate-floor")
-    public Map<String, Integer> createWithSeparateFloor(@RequestBody Map<String, String> body) {
-        claimFloorKey(body);
-        return storeFloorResponse(body, commitOrder(body));
-    }
-
     @PostMapping("/transaction")
     @Idempotent(scope = "getHeader('Authorization')", transaction = true)
     public Map<String, Integer> createInTransaction(@RequestBody Map<String, String> body) {
@@ -79,21 +62,6 @@ public class Shop {
     public Map<String, Integer> checkOut(@RequestBody Map<String, String> body, Claim claim) {
         claim.reference("charge");
         return insertOrder(body);
-    }
-
-    @GetMapping({"/unguarded-read", "/transaction-read"})
-    @ResponseStatus(HttpStatus.OK)
-    public boolean findOrder() {
-        return entities.find(Purchase.class, 1) != null;
-    }
-
-    private void claimFloorKey(Map<String, String> body) {
-        jdbc.update("INSERT INTO floor_keys (key) VALUES (?)", body.get("order_id"));
-    }
-
-    private Map<String, Integer> storeFloorResponse(Map<String, String> body, Map<String, Integer> response) {
-        jdbc.update("UPDATE floor_keys SET body = ? WHERE key = ?", response.toString().getBytes(StandardCharsets.UTF_8), body.get("order_id"));
-        return response;
     }
 
     private Map<String, Integer> commitOrder(Map<String, String> body) {

@@ -84,7 +84,7 @@ func Borrow(ctx context.Context, address string) (*Server, Lender, error) {
 			"An administrator can run: ALTER ROLE %s CREATEDB;", lender.Role, pgx.Identifier{lender.Role}.Sanitize())
 	}
 	prefix := ScratchPrefix + strings.ToLower(rand.Text()[:8]) + "_"
-	return &Server{isPlain: true, loan: &loan{url: url, prefix: prefix}}, lender, nil
+	return &Server{loan: &loan{url: url, prefix: prefix}}, lender, nil
 }
 
 // requireHost refuses a URL that leaves its host to the environment. It also removes the variables that would supply

@@ -27,7 +27,7 @@ const (
 const createRoles = "CREATE ROLE payonce_app NOLOGIN; CREATE ROLE " + appRole + " LOGIN PASSWORD '" + appPassword + "' IN ROLE payonce_app"
 
 // settings returns the settings that differ from PostgreSQL's defaults. None of them weakens durability. Start verifies
-// that commits are still durable.
+// that commits are still durable. The statistics are on because most production servers pay for them.
 func settings() map[string]string {
 	return map[string]string{
 		"shared_preload_libraries": "pg_stat_statements",
@@ -58,8 +58,6 @@ type Server struct {
 
 	cluster *localpg.Cluster
 	dir     string
-	// isPlain is set if the server has no pg_stat_statements.
-	isPlain bool
 	// loan is set in place of cluster and dir if the server is the user's own.
 	loan *loan
 	// reading is the total CPU time spent inside Server.Work. Server.Work subtracts it from this process's CPU time, so
@@ -76,7 +74,7 @@ func Start(ctx context.Context, dir string) (*Server, error) {
 // StartPlain is Start for a short run. The server needs no extension, and no more memory than PostgreSQL's default.
 func StartPlain(ctx context.Context, dir string) (*Server, error) {
 	settings := map[string]string{"shared_preload_libraries": "", "min_wal_size": fmt.Sprintf("%dMB", 16*plainWAL)}
-	return (&Server{isPlain: true}).startBelow(ctx, dir, settings, plainWAL)
+	return new(Server).startBelow(ctx, dir, settings, plainWAL)
 }
 
 func (l *Server) startBelow(ctx context.Context, dir string, settings map[string]string, wal int) (*Server, error) {
@@ -225,11 +223,6 @@ func (l *Server) Database(ctx context.Context, name string) (*DB, error) {
 	return db, db.With(ctx, func(conn *pgx.Conn) error {
 		if err := migrations.Apply(ctx, conn); err != nil {
 			return err
-		}
-		if !l.isPlain {
-			if _, err := conn.Exec(ctx, "CREATE EXTENSION pg_stat_statements"); err != nil {
-				return fmt.Errorf("create extension pg_stat_statements: %w", err)
-			}
 		}
 		if _, err := conn.Exec(ctx, l.Then); err != nil {
 			return fmt.Errorf("change database %s: %w", name, err)

@@ -27,11 +27,9 @@ func (l *Server) Work() load.Work {
 		switch {
 		case err != nil: // it has just ended
 		case l.isServer(stat):
-			ran, _ := coreTime(process)
-			w.Server += ran
+			w.Server += coreTime(process)
 		case stat.PPID == l.cluster.PID() && !comesAndGoes(process):
-			ran, waited := coreTime(process)
-			w.Database, w.Waited = w.Database+ran, w.Waited+waited
+			w.Database += coreTime(process)
 		}
 	}
 	return w
@@ -71,17 +69,16 @@ func comesAndGoes(process procfs.Proc) bool {
 	return strings.Contains(name, "autovacuum worker") || strings.Contains(name, "checkpointer")
 }
 
-// coreTime returns how long a process's threads have run on a core, and how long they were runnable but waited for one.
-func coreTime(process procfs.Proc) (ran, waited time.Duration) {
+// coreTime returns how long a process's threads have run on a core.
+func coreTime(process procfs.Proc) (ran time.Duration) {
 	threads, err := procfs.AllThreads(process.PID)
 	if err != nil {
-		return 0, 0
+		return 0
 	}
 	for _, thread := range threads {
 		if used, err := thread.Schedstat(); err == nil {
-			ran += time.Duration(used.RunningNanoseconds)    //nolint:gosec // less than centuries
-			waited += time.Duration(used.WaitingNanoseconds) //nolint:gosec // less than centuries
+			ran += time.Duration(used.RunningNanoseconds) //nolint:gosec // less than centuries
 		}
 	}
-	return ran, waited
+	return ran
 }

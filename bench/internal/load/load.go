@@ -52,17 +52,14 @@ type Plan struct {
 
 // Work is the CPU time that calls have used.
 type Work struct {
-	// Database is PostgreSQL's CPU time, and Waited is how long PostgreSQL was runnable but had no core. Server is the
-	// handlers' CPU time if they run in a separate process. Own is the CPU time of this process, which runs the clients
-	// and any in-process servers.
-	Database, Waited, Server, Own time.Duration
+	// Database is PostgreSQL's CPU time. Server is the handlers' CPU time if they run in a separate process. Own is the
+	// CPU time of this process, which runs the clients and any in-process servers.
+	Database, Server, Own time.Duration
 }
 
 // Since returns the CPU time used between an earlier reading and w.
 func (w Work) Since(before Work) Work {
-	return Work{
-		w.Database - before.Database, w.Waited - before.Waited, w.Server - before.Server, w.Own - before.Own,
-	}
+	return Work{w.Database - before.Database, w.Server - before.Server, w.Own - before.Own}
 }
 
 // Sample is the result of one slice (see Plan.For).

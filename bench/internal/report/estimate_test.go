@@ -58,12 +58,12 @@ func TestOneStallWidensTheIntervalOfTheTailOnly(t *testing.T) {
 
 func TestSaveReplacesOnlyTheRepeatedExperiment(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	file := t.TempDir() + "/" + report.FileName
 	for _, f := range []report.Figure{{Experiment: "peak", Name: "a"}, {Experiment: "lists", Name: "b"}, {Experiment: "peak", Name: "c"}} {
 		part := report.Result{Figures: []report.Figure{f}, Parts: map[string]report.Part{f.Experiment: {Commit: f.Name}}}
-		require.NoError(t, part.Save(folder))
+		require.NoError(t, part.Save(file))
 	}
-	stored, err := report.Read(folder)
+	stored, err := report.Read(file)
 	require.NoError(t, err)
 	require.Equal(t, []report.Figure{{Experiment: "lists", Name: "b"}, {Experiment: "peak", Name: "c"}}, stored.Figures)
 	require.Equal(t, map[string]report.Part{"lists": {Commit: "b"}, "peak": {Commit: "c"}}, stored.Parts)

@@ -18,16 +18,14 @@ import (
 	"github.com/payonce/payonce/bench/internal/load"
 )
 
-// FileName is the name of a run's JSON in its folder.
+// FileName is the name of a run's JSON in a folder that holds only that run.
 const FileName = "result.json"
 
 // Result is one run.
 type Result struct {
-	Started time.Time `json:"started"`
-	Took    string    `json:"took"`
-	Scale   float64   `json:"scale"`
-	// Note is free text, added manually, with anything that a reader should know about this run.
-	Note     string            `json:"note,omitempty"`
+	Started  time.Time         `json:"started"`
+	Took     string            `json:"took"`
+	Scale    float64           `json:"scale"`
 	Machine  map[string]string `json:"machine"`
 	Settings map[string]string `json:"settings"`
 	Series   []Series          `json:"series"`
@@ -39,14 +37,16 @@ type Result struct {
 // Part says on what code, and for how long, an experiment ran.
 type Part struct {
 	Commit string `json:"commit"`
+	// Started is when the experiment began. If it is zero, the run's start applies.
+	Started time.Time `json:"started,omitzero"`
 	// Release is the version that the experiment's figures call "release", if it compares with one.
 	Release string  `json:"release,omitempty"`
 	Took    string  `json:"took"`
 	Scale   float64 `json:"scale"`
 	// Stolen is the share of CPU time that the hypervisor gave to other virtual machines during the experiment.
 	Stolen string `json:"stolen"`
-	// Machine describes the machine on which this part ran. If it is empty, the run's machine applies.
-	Machine map[string]string `json:"machine,omitempty"`
+	// Machine describes the machine on which this part ran.
+	Machine map[string]string `json:"machine"`
 }
 
 // Series is one operation measured under one set of conditions.
@@ -72,13 +72,9 @@ type Repetition struct {
 	Count     int64   `json:"count"`
 	PerSecond float64 `json:"per_second"`
 	P50       float64 `json:"p50_us"`
-	P95       float64 `json:"p95_us"`
 	P99       float64 `json:"p99_us"`
-	P999      float64 `json:"p999_us"`
-	Max       float64 `json:"max_us"`
 	// The average CPU time per call; see load.Work.
 	Database float64 `json:"database_cpu_us,omitempty"`
-	Waited   float64 `json:"database_waited_us,omitempty"`
 	Server   float64 `json:"server_cpu_us,omitempty"`
 	Own      float64 `json:"own_cpu_us,omitempty"`
 }
@@ -114,10 +110,8 @@ func NewSeries(condition Condition, operation string, samples []load.Sample) (Se
 		h := sample.Histogram
 		perCall := func(all time.Duration) float64 { return float64(all) / 1e3 / float64(max(h.TotalCount(), 1)) }
 		s.Repetitions = append(s.Repetitions, Repetition{
-			Count: h.TotalCount(), PerSecond: sample.Rate(), P50: micros(h, 50), P95: micros(h, 95), P99: micros(h, 99),
-			P999: micros(h, 99.9), Max: float64(h.Max()) / 1e3,
-			Database: perCall(sample.Work.Database), Waited: perCall(sample.Work.Waited), Server: perCall(sample.Work.Server),
-			Own: perCall(sample.Work.Own),
+			Count: h.TotalCount(), PerSecond: sample.Rate(), P50: micros(h, 50), P99: micros(h, 99),
+			Database: perCall(sample.Work.Database), Server: perCall(sample.Work.Server), Own: perCall(sample.Work.Own),
 		})
 		s.merged.Merge(h)
 		s.rounds = append(s.rounds, h)
@@ -217,9 +211,9 @@ func (r *Result) Figure(experiment, name, column string) (Figure, bool) {
 	return Figure{}, false
 }
 
-// Write stores the run in a folder, and creates the folder if necessary.
-func (r *Result) Write(folder string) error {
-	if err := os.MkdirAll(folder, 0o750); err != nil {
+// Write stores the run in a file, and creates the file's folder if necessary.
+func (r *Result) Write(file string) error {
+	if err := os.MkdirAll(filepath.Dir(file), 0o750); err != nil {
 		return fmt.Errorf("make the folder of the results: %w", err)
 	}
 	encoded, err := json.Marshal(r)
@@ -228,17 +222,14 @@ func (r *Result) Write(folder string) error {
 	}
 	// Put each series and each figure on its own line.
 	encoded = bytes.ReplaceAll(encoded, []byte(`{"experiment":`), []byte("\n"+`{"experiment":`))
-	if err := os.WriteFile(filepath.Join(folder, FileName), append(encoded, '\n'), 0o600); err != nil {
+	if err := os.WriteFile(file, append(encoded, '\n'), 0o600); err != nil {
 		return fmt.Errorf("store the results: %w", err)
 	}
 	return nil
 }
 
-// Read loads a run from its folder or file.
+// Read loads a run from its file.
 func Read(path string) (*Result, error) {
-	if info, err := os.Stat(path); err == nil && info.IsDir() {
-		path = filepath.Join(path, FileName)
-	}
 	encoded, err := os.ReadFile(path) //nolint:gosec // the caller's own file
 	if err != nil {
 		return nil, fmt.Errorf("read results: %w", err)
@@ -280,18 +271,18 @@ func (r *Result) Add(other *Result) {
 	r.Figures = append(r.Figures, other.Figures...)
 }
 
-// Save adds the result to what the folder already holds.
-func (r *Result) Save(folder string) error {
-	stored, err := Read(folder)
+// Save adds the result to what the file already holds.
+func (r *Result) Save(file string) error {
+	stored, err := Read(file)
 	if errors.Is(err, os.ErrNotExist) {
-		return r.Write(folder)
+		return r.Write(file)
 	}
 	if err != nil {
 		return err
 	}
 	stored.Add(r)
 	stored.Took = r.Took
-	return stored.Write(folder)
+	return stored.Write(file)
 }
 
 // Of lists the series of an experiment, in the order in which they were measured.

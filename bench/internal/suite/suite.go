@@ -72,7 +72,7 @@ func (s *Suite) Measure(ctx context.Context, name, release string, measure func(
 	}
 	s.Result.Parts[name] = report.Part{
 		Commit: commit, Took: time.Since(start).Round(time.Second).String(), Scale: s.Scale, Stolen: benchdb.ReadCPUTime().StolenSince(cpuTime),
-		Machine: s.Result.Machine, Release: release,
+		Machine: s.Result.Machine, Release: release, Started: start.UTC().Truncate(time.Second),
 	}
 	s.Result.Took = time.Since(s.started).Round(time.Second).String()
 	return nil

@@ -85,6 +85,11 @@ func Claim(ctx context.Context, pool *pgxpool.Pool, r guard.Request) error {
 	if found != nil {
 		return errors.New("a new key is known already")
 	}
+	return Insert(ctx, pool, r)
+}
+
+// Insert claims a key that Find did not find.
+func Insert(ctx context.Context, pool *pgxpool.Pool, r guard.Request) error {
 	tag, err := pool.Exec(ctx, insertSQL, r.Scope, r.Key, r.Path, r.Hash, guardops.TTL)
 	if err != nil {
 		return fmt.Errorf("insert the key: %w", err)
