@@ -68,7 +68,7 @@ func searchCapacity(sustains func(rate float64) (bool, error)) (float64, error) 
 	rate := float64(firstRate)
 	var low, high float64
 	for high == 0 || high-low > low/8 {
-		if rate < 10 {
+		if rate < 5 {
 			return 0, fmt.Errorf("the machine does not sustain %.0f orders a second", high)
 		}
 		ok, err := sustains(rate)

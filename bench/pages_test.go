@@ -106,7 +106,7 @@ func TestTheComparisonWithTheTextbookGuardFollowsTheFigures(t *testing.T) {
 	files := renderRuns(t, r)
 	require.Contains(t, files[documentFile], "| Chip | 1.20 / 1.00 | 1.90 / 1.50 | 1 | 0.40 ms |")
 	require.Contains(t, files[documentFile], "| Chip | 3.00 / 2.00 | 2.00 / 2.50 | 4 | 0.25 ms |")
-	require.Contains(t, files["README.md"], "once the database is 0.4 ms further away.")
+	require.Contains(t, files["README.md"], "with the database 0.4 ms further away.")
 	require.NotContains(t, files[documentFile], "same data center")
 
 	sample := load.Sample{Histogram: load.NewHistogram(), Elapsed: 1}
