@@ -25,7 +25,7 @@ import (
 
 // startPooler puts a PgBouncer in front of one host of a database, and connects through it once.
 func startPooler(t *testing.T, databaseURL, address string) *pgx.ConnConfig {
-	config, err := pgx.ParseConfig(replaceHosts(t, databaseURL, "", address))
+	config, err := pgx.ParseConfig(replaceHosts(t, databaseURL, "&sslmode=disable", address))
 	require.NoError(t, err)
 	config.ValidateConnect = nil
 	pgtest.PgBouncer(t, config, "stats_users = "+config.User)
