@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/payonce/payonce/internal/guard"
@@ -96,15 +97,14 @@ func storedRefund(refund payments.Movement) (guard.Response, error) {
 // explainRefundFailure returns the problem for a failed refund. It says whether a new attempt
 // may succeed or the failure is final.
 func explainRefundFailure(refund payments.Movement) httpserver.Problem {
-	reason, final := providers.Describe(refund.Provider).FinalRefundFailure(refund.FailureCode)
-	if !final {
+	provider := providers.Describe(refund.Provider)
+	switch remedy := provider.DecideRefundRemedy(refund.FailureCode); {
+	case remedy == psp.RetryRefund:
 		return refundDeclined.Problem()
-	}
-	switch {
-	case reason.MayBeRepaid():
+	case remedy == psp.FindEarlierRefund:
 		return refundNotPossible.Detail("The money may have gone back already, by another refund or a dispute. " +
 			"Check the provider's dashboard, and do not repay the buyer in another way.")
-	case reason == psp.RefundFullOnly:
+	case slices.Contains(provider.RefundFailures[psp.RefundFullOnly], refund.FailureCode):
 		return refundNotPossible.Detail("The provider refunds this payment only in full.")
 	default:
 		return refundNotPossible.Problem()

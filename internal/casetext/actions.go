@@ -6,6 +6,7 @@ import (
 
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 // Action is what an operator should do about a case now. It selects the text of the advice. The SQL function
@@ -76,16 +77,16 @@ func actionOf(c Case) Action {
 // revise adapts a case's action and steps to what has happened since the case was opened, such as a refund, a dispute
 // or a database failover.
 func revise(c Case, action Action, todo i18n.Text) (Action, i18n.Text) {
-	reason, isFinal := providers.Describe(c.provider()).FinalRefundFailure(c.failureCode())
+	remedy := providers.Describe(c.provider()).DecideRefundRemedy(c.failureCode())
 	revised, isRevised := revisedSteps[action]
 	switch {
-	case action == RefundAgain && isFinal && reason.MayBeRepaid():
+	case action == RefundAgain && remedy == psp.FindEarlierRefund:
 		action, todo = Investigate, findEarlierRefund
-	case action == RefundAgain && isFinal:
+	case action == RefundAgain && remedy == psp.RepayOtherwise:
 		action, todo = RepayOutside, repayInsteadOfRefund
 	case c.rulesOutExtraRefund() && action == ComparePayments:
 		todo = compareRejectedExtra
-	case c.rulesOutExtraRefund() && reason.MayBeRepaid():
+	case c.rulesOutExtraRefund() && remedy == psp.FindEarlierRefund:
 		action, todo = RefundAtProvider, lookUpRejectedExtra
 	case c.rulesOutExtraRefund():
 		action, todo = RepayOutside, repayRejectedExtra

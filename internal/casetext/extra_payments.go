@@ -5,6 +5,7 @@ import (
 
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 // describeRefundedExtra builds the text of a case about an extra payment that had a refund of an unknown amount when it
@@ -29,7 +30,7 @@ func (c Case) rulesOutExtraRefund() bool {
 	if c.State == nil || c.State.Extra == "" {
 		return false
 	}
-	_, isFinal := providers.Describe(c.provider()).FinalRefundFailure(c.State.FailureCode)
+	isFinal := providers.Describe(c.provider()).DecideRefundRemedy(c.State.FailureCode) != psp.RetryRefund
 	return isFinal && slices.Contains([]Action{RefundExtra, RefundAtProvider, ComparePayments}, c.State.Action)
 }
 

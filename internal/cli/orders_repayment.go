@@ -12,6 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/operator/timeline"
+	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 var repaymentRefusals = map[string]string{
@@ -114,6 +116,9 @@ reference is refused.`,
 				}
 				if awaited := order.SumAwaitedRefunds(); awaited > 0 {
 					cmd.PrintErrf(awaitedRefundWarning, i18n.Locale{}.Money(awaited, order.Currency))
+				}
+				if order.DecideRefundRemedy() == psp.FindEarlierRefund {
+					cmd.PrintErrln("Warning:", timeline.MayBeRepaid[i18n.English])
 				}
 				question := fmt.Sprintf("Record that %s of order %s went back to the buyer.",
 					i18n.Locale{}.Money(amount.Amount, amount.Currency), terminal.Sanitize(order.ID))

@@ -12,6 +12,8 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/operator/timeline"
+	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 // repaymentForm is the form for recording a repayment: money that the merchant returned to the buyer without the
@@ -27,6 +29,8 @@ type repaymentBody struct {
 	Pending int64
 	// Reversals is how many repayments with the form's reference have been reversed.
 	Reversals int
+	// Warning is set if the buyer may have been refunded already.
+	Warning string
 }
 
 // readReversals returns the Reversals of the confirmation page that was submitted.
@@ -78,6 +82,9 @@ func (c *Console) recordRepayment(v *visit) error {
 			if refund.Status == "pending" && refund.ChargeID == orEmpty(order.PaidChargeID) {
 				body.Pending += refund.Amount
 			}
+		}
+		if order.DecideRefundRemedy() == psp.FindEarlierRefund {
+			body.Warning = timeline.MayBeRepaid[v.language]
 		}
 		return v.render(http.StatusOK, "repayment", v.text("repayment_confirm_title", amount.String()), body)
 	}

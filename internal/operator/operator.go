@@ -306,6 +306,8 @@ type Movement struct {
 	Debiting bool `json:"debiting,omitempty"`
 	// Submitted says that a pending charge awaits the money of a voucher, a bank transfer or a bank debit.
 	Submitted bool `json:"submitted,omitempty"`
+	// StalledSince is set while status queries give no result, or an expired charge cannot be closed.
+	StalledSince *time.Time `json:"stalled_since,omitempty"`
 	// SavedMethod is the provider's ID of a payment method that was saved for later charges. Advice is the provider's
 	// code for whether to retry a decline. NeedsBuyer means that the card must not be retried without the buyer.
 	SavedMethod string `json:"saved_method,omitempty"`

@@ -1,6 +1,11 @@
 package operator
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/providers/psp"
+)
 
 // StateOwed selects the orders whose buyers are owed money, as payments.list_owed_orders defines them.
 const StateOwed = "owed"
@@ -37,4 +42,21 @@ func (o Order) SumOwedByCases() (sum int64) {
 func (o Order) KnowsRemainder() bool {
 	return o.UndeliverableReason != "unconfirmed" &&
 		!slices.ContainsFunc(o.Cases, func(c Case) bool { return c.Kind == "refunded_at_provider" })
+}
+
+// DecideRefundRemedy returns the remedy for the order's latest refund, if that has failed and nothing has replaced it.
+// Otherwise it returns psp.RetryRefund.
+//
+// It leaves out a refund that has a case, open or resolved, because the case already tells the operator what to do.
+// Not every failed refund has one: payonce opens no case when its API response told the client of the failure.
+func (o Order) DecideRefundRemedy() psp.RefundRemedy {
+	if len(o.Refunds) == 0 {
+		return psp.RetryRefund
+	}
+	last := o.Refunds[len(o.Refunds)-1]
+	if last.Status != "failed" || last.ChargeID != orEmpty(o.PaidChargeID) || last.Amount > o.Refundable ||
+		slices.ContainsFunc(o.Cases, func(c Case) bool { return c.Detail["refund_id"] == last.RefundID }) {
+		return psp.RetryRefund
+	}
+	return providers.Describe(last.Provider).DecideRefundRemedy(orEmpty(last.FailureCode))
 }

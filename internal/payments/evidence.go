@@ -164,8 +164,7 @@ func (r report) evidence(m Movement) *evidence {
 	}
 	if m.Kind == Refund {
 		e.Kind, e.RefundTradeNo, e.RefundAmount = Refund, text(r.TradeNo), r.Paid.Amount
-		reason, isFinal := providers.Describe(m.Provider).FinalRefundFailure(r.Code)
-		e.Final = e.Result == "declined" && isFinal && !reason.MayBeRepaid()
+		e.Final = e.Result == "declined" && providers.Describe(m.Provider).DecideRefundRemedy(r.Code) == psp.RepayOtherwise
 		return e
 	}
 	e.Unused = r.MerchantFault && !e.Spent && m.Number != m.ID

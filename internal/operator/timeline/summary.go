@@ -8,7 +8,7 @@ import (
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/providers"
+	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 // Mood selects the color in which a summary or timeline entry is shown.
@@ -51,6 +51,10 @@ var (
 	isInDoubt = i18n.Text{
 		"Not known yet: {provider} has not said whether the buyer paid {amount}. We keep asking.",
 		"暂无结果：{provider}尚未确认买家是否已支付{amount}，系统会持续查询。",
+	}
+	isStalled = i18n.Text{
+		"Not known yet: {provider} has neither reported the result of the payment of {amount} nor closed it. We keep asking.",
+		"暂无结果：{provider}既未返回这笔支付（{amount}）的结果，也未将其关闭，系统会持续查询。",
 	}
 	isFailed = i18n.Text{
 		"Not paid. The last try, with {provider} on {day}, did not go through.[ {why}]",
@@ -99,6 +103,13 @@ var (
 	doOrder = i18n.Text{"If the buyer still wants it, a new order is needed.", "如买家仍需购买，请重新下单。"}
 )
 
+// MayBeRepaid warns against a repayment after a refund whose remedy is psp.FindEarlierRefund.
+var MayBeRepaid = i18n.Text{
+	"The provider rejected the last refund, and the money may have gone back already, by another refund or a " +
+		"dispute. Check the provider's dashboard, and do not repay the buyer in another way.",
+	"支付渠道拒绝了最近一笔退款，这笔款项可能已通过另一笔退款或拒付退回。请在支付渠道的商户后台核实，不要通过其他方式向买家退款。",
+}
+
 // describer describes one order in one locale.
 type describer struct {
 	i18n.Locale
@@ -143,25 +154,12 @@ func Next(v i18n.Locale, order operator.Order) string {
 		_, todo = describer{v, order}.unpaid()
 	case order.RefundDueAt != nil:
 		facts["moment"] = v.Moment(*order.RefundDueAt)
-	case order.NextStep == "none" && isRefundImpossible(order):
+	case order.NextStep == "none" && order.DecideRefundRemedy() == psp.RepayOtherwise:
 		todo = doRepay
+	case order.NextStep == "none" && order.DecideRefundRemedy() == psp.FindEarlierRefund:
+		todo = MayBeRepaid
 	}
 	return describer{v, order}.formatNext(todo, facts)
-}
-
-// isRefundImpossible reports whether the provider has permanently refused the order's latest refund, so that the buyer
-// must be repaid in another way.
-//
-// It returns false if that refund has a case, open or resolved, because the case already tells the operator what to
-// do. Not every failed refund has one: payonce opens no case when its API response told the client of the failure.
-func isRefundImpossible(order operator.Order) bool {
-	if len(order.Refunds) == 0 {
-		return false
-	}
-	last := order.Refunds[len(order.Refunds)-1]
-	_, final := providers.Describe(last.Provider).FinalRefundFailure(orEmpty(last.FailureCode))
-	return final && last.Status == "failed" && last.ChargeID == orEmpty(order.PaidChargeID) && last.Amount <= order.Refundable &&
-		!slices.ContainsFunc(order.Cases, func(c operator.Case) bool { return c.Detail["refund_id"] == last.RefundID })
 }
 
 func orEmpty(text *string) string {
@@ -199,6 +197,9 @@ func (t describer) unpaid() (Line, i18n.Text) {
 		}
 		if last.Submitted {
 			return Line{last.UpdatedAt, t.Format(isSubmitted, t.facts(last)), Waiting}, doWaitForFunds
+		}
+		if last.StalledSince != nil {
+			return Line{last.UpdatedAt, t.Format(isStalled, t.facts(last)), Waiting}, doWait
 		}
 		return Line{last.UpdatedAt, t.Format(isWaiting, t.facts(last)), Waiting}, doPay
 	case "processing":

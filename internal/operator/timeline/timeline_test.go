@@ -167,3 +167,23 @@ func TestTwoEqualPaymentsAreTwoLines(t *testing.T) {
 	require.Len(t, lines, 2)
 	require.Equal(t, "The buyer paid ¥12.34 with Alipay.", lines[1].Text)
 }
+
+func TestNextStepAfterARejectedRefund(t *testing.T) {
+	t.Parallel()
+	const repay, doNotRepay = "repay in another way, such as by bank transfer", "do not repay the buyer in another way"
+	for _, test := range []struct{ provider, code, want string }{
+		{"alipay", "ACQ.TRADE_HAS_CLOSE", doNotRepay},
+		{"alipay", "ACQ.REFUND_FEE_ERROR", doNotRepay},
+		{"stripe", "charge_already_refunded", doNotRepay},
+		{"stripe", "charge_disputed", doNotRepay},
+		{"2c2p", "49", doNotRepay},
+		{"wechat", "TRADE_OVERDUE", repay},
+		{"wechat", "USER_ACCOUNT_ABNORMAL", repay},
+		{"wechat", "NOT_ENOUGH", "Nothing has to be done."},
+	} {
+		order := read(t, `{"status":"paid","amount":1234,"refundable":1234,"paid_charge_id":"c1","next_step":"none",
+			"refunds":[{"refund_id":"r1","charge_id":"c1","status":"failed","amount":1234,
+			"provider":"`+test.provider+`","failure_code":"`+test.code+`"}]}`)
+		require.Contains(t, timeline.Next(english, order), test.want, test.code)
+	}
+}

@@ -47,12 +47,15 @@ type Descriptor struct {
 	HoldsUndeliveredRefunds bool
 }
 
-// FinalRefundFailure reports whether a refund that failed with this code would fail again, and why.
-func (d Descriptor) FinalRefundFailure(code string) (reason RefundFailure, final bool) {
-	for _, reason := range finalRefundFailures {
-		if slices.Contains(d.RefundFailures[reason], code) {
-			return reason, true
-		}
+// DecideRefundRemedy says what to do after a refund has failed with this code. The API, the cases and an order's page
+// all take their advice from it.
+func (d Descriptor) DecideRefundRemedy(code string) RefundRemedy {
+	hasCode := func(reason RefundFailure) bool { return slices.Contains(d.RefundFailures[reason], code) }
+	switch {
+	case slices.ContainsFunc(refundRemedies[FindEarlierRefund], hasCode):
+		return FindEarlierRefund
+	case slices.ContainsFunc(refundRemedies[RepayOtherwise], hasCode), slices.Contains(d.FinalRefundCodes, code):
+		return RepayOtherwise
 	}
-	return RefundNotAllowed, slices.Contains(d.FinalRefundCodes, code)
+	return RetryRefund
 }

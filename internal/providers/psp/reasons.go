@@ -50,15 +50,21 @@ const (
 	RefundConverted
 )
 
-// finalRefundFailures are the failures that neither waiting nor any action of the merchant
-// can fix.
-var finalRefundFailures = []RefundFailure{
-	RefundExpiredCard, RefundLostCard, RefundTooLate, RefundAlreadyMade, RefundTooLarge, RefundFullOnly, RefundDisputed,
-	RefundConverted,
-}
+// RefundRemedy says how a buyer gets the money of a failed refund.
+type RefundRemedy int
 
-// MayBeRepaid reports whether the failure suggests that the buyer already has the money back, through an earlier
-// refund or a dispute.
-func (f RefundFailure) MayBeRepaid() bool {
-	return f == RefundAlreadyMade || f == RefundTooLarge || f == RefundDisputed
+const (
+	// RetryRefund means that the same refund may succeed later.
+	RetryRefund RefundRemedy = iota
+	// RepayOtherwise means that the provider can never make the refund, so the merchant may repay in another way.
+	RepayOtherwise
+	// FindEarlierRefund means that the provider can never make the refund, and that the buyer may have the money back
+	// already, through another refund or a dispute. The merchant must not repay in another way.
+	FindEarlierRefund
+)
+
+// refundRemedies lists the failures that neither waiting nor any action of the merchant can fix.
+var refundRemedies = map[RefundRemedy][]RefundFailure{
+	RepayOtherwise:    {RefundExpiredCard, RefundLostCard, RefundTooLate, RefundFullOnly, RefundConverted},
+	FindEarlierRefund: {RefundAlreadyMade, RefundTooLarge, RefundDisputed},
 }
