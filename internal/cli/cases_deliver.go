@@ -1,16 +1,21 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
+	"maps"
 	"strconv"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/payonce/payonce/internal/cli/terminal"
+	"github.com/payonce/payonce/internal/config/textfile"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 func newCasesDeliver() *cobra.Command {
@@ -25,15 +30,16 @@ Pay's. Resolve the case once the refund has arrived.
 
 The providers are configured by the environment, as for serve. ` + casesHelp + `
 
-Exit code: 0 redirected, 1 failed, 2 nothing was changed: not
-confirmed, no such open case, or the provider rejects the account.`,
+Exit code: 0 redirected now or before, 1 failed or the result is unknown, 2 nothing
+was changed: not confirmed, no such open case, or the account is rejected. After
+exit code 1, do not repay the buyer in another way. Running the command again is safe.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 64)
 			if err != nil || id < 1 {
 				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", terminal.Sanitize(args[0]))
 			}
-			fields, err := readAccount(account)
+			fields, err := readAccount(cmd, account)
 			if err != nil {
 				return err
 			}
@@ -51,15 +57,25 @@ confirmed, no such open case, or the provider rejects the account.`,
 
 // readAccount reads an account from a JSON file. Its errors never quote the file, which holds bank
 // details.
-func readAccount(path string) (map[string]string, error) {
-	content, err := os.ReadFile(path) //nolint:gosec // the operator names the file
+func readAccount(cmd *cobra.Command, path string) (map[string]string, error) {
+	content, err := textfile.Read(path)
 	if err != nil {
 		return nil, fmt.Errorf("read the account: %w", err)
 	}
+	foreign := textfile.Check(content)
 	var fields map[string]string
 	if json.Unmarshal(content, &fields) != nil || len(fields) == 0 {
-		return nil, fmt.Errorf(`%s is not a JSON object of strings, such as {"type":"MERCHANT_BANK_CARD"}`, path)
+		malformed := errors.New(`it is not a JSON object of strings, such as {"type":"MERCHANT_BANK_CARD"}`)
+		return nil, fmt.Errorf("%s: %w", path, cmp.Or(foreign, malformed))
 	}
+	// A damaged name must not reach the bank. The provider may not need that field, so only its adapter refuses.
+	maps.DeleteFunc(fields, func(name, value string) bool {
+		isDamaged := strings.ContainsRune(value, utf8.RuneError)
+		if isDamaged {
+			cmd.PrintErrf("Warning: %s: ignoring %q: %v\n", path, name, cmp.Or(foreign, errors.New("its text is damaged")))
+		}
+		return isDamaged
+	})
 	return fields, nil
 }
 
@@ -86,14 +102,29 @@ func (b *manualAction) deliver(cmd *cobra.Command, desk *operator.Desk, id int64
 	}
 	defer done()
 	result, err := service.Deliver(cmd.Context(), order.Merchant, refundID, fields)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
+	}
+	reason := terminal.Sanitize(strings.TrimSpace(result.Code + " " + result.Message))
+	isUnsent := errors.Is(result.Err, psp.ErrNotRedirected)
+	isOnItsWay := result.Verdict == psp.Pending || result.Verdict == psp.Succeeded
+	switch {
 	case result.Undelivered:
-		return exitError{exitRefused, fmt.Errorf("nothing was changed: the provider responds %s %s", result.Code, result.Message)}
+		return exitError{exitRefused, fmt.Errorf("nothing was changed: the redirect was rejected: %s", reason)}
+	case isUnsent && result.Verdict == psp.Terminal:
+		return exitError{exitRefused, fmt.Errorf("nothing was changed: the refund has failed at the provider: %s", reason)}
+	case isUnsent && !isOnItsWay:
+		return fmt.Errorf("nothing was sent, because the provider did not report the refund's status (%s): "+
+			"run the command again", cmp.Or(reason, "no response"))
+	case isUnsent:
+		cmd.PrintErrln("Warning: the refund had been redirected before, so the account in this file was not sent.")
 	}
 	// This schedules a status query and journals who redirected the refund.
 	_, err = desk.MakeDue(cmd.Context(), order, "", refundID, b.operation.Actor)
+	if !isOnItsWay {
+		return errors.Join(fmt.Errorf("the result is unknown (%s): the money may be on its way, so do not repay the buyer "+
+			"in another way; run the command again with the same file", cmp.Or(reason, "no response")), err)
+	}
 	_, errPrint := fmt.Fprintf(cmd.OutOrStdout(), "refund %s is on its way (%s)\n", refundID, result.Verdict)
 	return errors.Join(err, errPrint)
 }

@@ -5,9 +5,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/pspsim"
@@ -60,9 +62,23 @@ func TestCasesDeliver(t *testing.T) {
 		require.Equal(t, exitRefused, code, text)
 		require.Contains(t, text, "nothing was changed")
 	}
-	text, code = deliver(`{"type":"MERCHANT_BANK_CARD"}`, id, "--yes")
+	const card = `{"type":"USER_BANK_CARD","bank_type":"ICBC_DEBIT","bank_account":"6222000000000000","real_name":"张三"}`
+	gbk := strings.Replace(card, "张三", "\xd5\xc5\xc8\xfd", 1)
+	text, code = deliver(gbk, id, "--yes")
+	require.Equal(t, exitRefused, code, text)
+	require.Regexp(t, `(?s)"real_name".*looks like GBK.*nothing was changed`, text)
+	require.Zero(t, simulator.Requests()["wechat/deliver"])
+
+	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(card + "\r\n")
+	require.NoError(t, err)
+	text, code = deliver(utf16, id, "--yes")
 	require.Zero(t, code, text)
-	require.Contains(t, text, "refund r1 is on its way")
+	require.Equal(t, "refund r1 is on its way (pending)\n", text)
+	// The merchant's account needs no name, so a damaged one does not matter.
+	text, code = deliver(strings.Replace(gbk, "USER", "MERCHANT", 1), id, "--yes")
+	require.Zero(t, code, text)
+	require.Regexp(t, `(?s)had been redirected before.*refund r1 is on its way`, text)
+	require.Equal(t, 1, simulator.Requests()["wechat/deliver"])
 	ask()
 	require.Equal(t, "succeeded", one(t, conn, `SELECT status FROM payments.movements WHERE movement_id = 'r1'`))
 }

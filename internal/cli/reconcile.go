@@ -17,6 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/api"
 	"github.com/payonce/payonce/internal/cli/flagvalue"
 	"github.com/payonce/payonce/internal/cli/terminal"
+	"github.com/payonce/payonce/internal/config/textfile"
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/payments"
@@ -115,7 +116,7 @@ func (s *settings) simulatedFile() string { return filepath.Join(s.dataDir, "key
 
 // readSimulated reports whether payonce dev serves this database, and with which providers.
 func (s *settings) readSimulated(databaseURL string) (dev simulated, ok bool) {
-	content, err := os.ReadFile(s.simulatedFile())
+	content, err := textfile.Read(s.simulatedFile())
 	ok = err == nil && json.Unmarshal(content, &dev) == nil && dev.DatabaseURL == databaseURL
 	return dev, ok
 }
@@ -140,6 +141,10 @@ func printInquiries(cmd *cobra.Command, found []payments.Inquiry, disputes int, 
 	var rows [][]string
 	for _, inquiry := range found {
 		l := lineOf(inquiry)
+		if inquiry.Inconclusive {
+			cmd.PrintErrf("Warning: %s gave no result for %s, so its status may be out of date. Do not repeat it yet.\n",
+				l.Provider, terminal.Sanitize(l.ID))
+		}
 		lines, rows = append(lines, l), append(rows, []string{l.OrderID, l.ID, l.Provider, string(l.Status), string(l.Key), l.Merchant})
 	}
 	summary := "nothing is due"

@@ -52,6 +52,8 @@ func queryNotice(inquiry payments.Inquiry, due bool) string {
 		return "released"
 	case inquiry.Outcome == payments.LeftInDoubt, inquiry.Movement.Status == payments.InDoubt:
 		return "in_doubt"
+	case inquiry.Inconclusive:
+		return "inconclusive"
 	default:
 		return "recorded"
 	}

@@ -149,6 +149,11 @@ var texts = map[string]i18n.Text{
 	"error.rights":     {"The console's database role is not the owner of the schemas. Set PAYONCE_CONSOLE_DATABASE_URL to a URL of the owner.", "控制台的数据库角色不是模式的所有者。请将 PAYONCE_CONSOLE_DATABASE_URL 设为所有者的 URL。"},
 	"error.in_between": {"The resolution could not be recorded. Check the key's state again.", "未能记录该处置，请重新查看幂等键的状态。"},
 
+	"done.asked_inconclusive": {
+		"The provider gave no result, so this page may be out of date. We keep asking. " +
+			"Until then, do not have the buyer pay again, and do not refund or repay again.",
+		"支付渠道没有给出结果，本页内容可能已过时，系统会持续查询。在此之前，不要让买家重新付款，也不要再次退款。",
+	},
 	"done.asked_completed": {"The provider responded, and the outcome is recorded.", "渠道已答复，结果已记录。"},
 	"done.asked_released":  {"The provider has no such transaction: no money moved, and the key is released.", "渠道没有该笔交易：资金没有变动，幂等键已释放。"},
 	"done.asked_in_doubt":  {"The provider reported no outcome. It stays in doubt and will be queried again.", "渠道没有给出结果。仍为存疑，稍后会再次查询。"},

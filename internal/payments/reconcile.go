@@ -29,6 +29,9 @@ type Inquiry struct {
 	//   - LeftInDoubt: it is still unknown whether money moved.
 	//   - empty: there was no key to complete.
 	Outcome guard.Outcome
+	// Inconclusive means that the provider gave no result, so Movement may be out of date. It is set only if Outcome is
+	// empty.
+	Inconclusive bool
 }
 
 // These are the tasks that payments.claim_due_movement returns, in addition to the plain status query.
@@ -156,6 +159,7 @@ func (s *Service) runTask(ctx context.Context, task taskRow, claimedAt time.Time
 	default:
 		found = s.queryStatus(bounded, m)
 	}
+	inquiry.Inconclusive = !found.Verdict.IsConclusive()
 	e := a.evidenceOf(found)
 	e.Inquiry = m.inquiries
 	inquiry.Movement, err = s.recordEvidence(context.WithoutCancel(ctx), m, e, &m.fence)

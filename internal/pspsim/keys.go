@@ -14,6 +14,8 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+
+	"github.com/payonce/payonce/internal/config/textfile"
 )
 
 // Keys are both sides' development keys: the merchant's own and the providers'. They
@@ -221,7 +223,7 @@ func (f keyFile) parse(keys *Keys, content []byte) error {
 // one creates the key and the other reads the complete file.
 func (f keyFile) loadOrCreate(dir string) ([]byte, error) {
 	path := filepath.Join(dir, f.name)
-	content, err := os.ReadFile(path) //nolint:gosec // the operator names the folder
+	content, err := textfile.Read(path)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return content, wrapped(err, "read a development key")
 	}
@@ -237,7 +239,7 @@ func (f keyFile) loadOrCreate(dir string) ([]byte, error) {
 	if err := os.Link(temporary, path); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("put a development key in place: %w", err)
 	}
-	content, err = os.ReadFile(path) //nolint:gosec // the operator names the folder
+	content, err = textfile.Read(path)
 	return content, wrapped(err, "read a development key")
 }
 

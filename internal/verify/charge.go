@@ -45,7 +45,7 @@ func (r *run) openCharge(ctx context.Context, how psp.ChargeRequest, subject str
 	}
 	got, err := r.server.call(ctx, charge, into)
 	if err != nil {
-		return charge, got, new(r.explainRejection(ctx, orderID, failedWith("the charge was not accepted", err)))
+		return charge, got, new(r.explainRejection(ctx, orderID, failedToSend("charge", err)))
 	}
 	return charge, got, nil
 }

@@ -18,7 +18,7 @@ func (r *run) refundPayment(ctx context.Context) Step {
 func (r *run) refundOrder(ctx context.Context, orderID string) Step {
 	refundID := orderID + "r"
 	explain := func(step Step) Step {
-		step.Summary += "; order " + orderID + " stays paid until a later run refunds it"
+		step.Summary += "; a later run refunds order " + orderID + " if it is still paid"
 		return r.explainRejection(ctx, orderID, step)
 	}
 	paid, err := get[order](ctx, r.server, "/v1/orders/"+orderID)
@@ -32,7 +32,7 @@ func (r *run) refundOrder(ctx context.Context, orderID string) Step {
 		}), nil)
 	}
 	if err != nil {
-		return explain(failedWith("the refund was not accepted", err))
+		return explain(failedToSend("refund", err))
 	}
 	isQueryDue := throttle(providerInterval)
 	_, err = poll(ctx, serverInterval, stepTimeout, func() (done bool, err error) {
@@ -47,7 +47,11 @@ func (r *run) refundOrder(ctx context.Context, orderID string) Step {
 	case refund.Status == "pending":
 		return notChecked("the provider accepted the refund of order " + orderID + ", but has not completed it yet")
 	case refund.Status != "succeeded":
-		return explain(failed("the refund did not succeed", Problem{Code: refund.FailureCode, Detail: "its status is " + refund.Status}))
+		summary := "the result of the refund is unknown"
+		if refund.Status == "failed" {
+			summary = "the refund did not succeed"
+		}
+		return explain(failed(summary, Problem{Code: refund.FailureCode, Detail: "its status is " + refund.Status}))
 	}
 	return passed("%s went back to the buyer", refund.trade().Money)
 }

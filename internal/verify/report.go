@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/payonce/payonce/internal/doctor"
+	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/version"
 )
@@ -113,6 +114,17 @@ func failedWith(summary string, err error) Step {
 		problem.Code = refusal.ProviderCode
 	}
 	return failed(summary, problem)
+}
+
+// failedToSend describes a request for a charge or refund that got an error. Only payonce's own rejection shows that no
+// money has moved.
+func failedToSend(what string, err error) Step {
+	refusal, ok := errors.AsType[*apiError](err)
+	isRejected := ok && refusal.Code != "" && refusal.Retry != httpserver.RetrySameKey
+	if isRejected || hasCode(err, "provider_rejected") || hasCode(err, "provider_unavailable") {
+		return failedWith("the "+what+" was not accepted", err)
+	}
+	return failedWith("the result of the "+what+" is unknown", err)
 }
 
 // describeResult turns an unexpected response from the provider into a Problem, with the given advice.

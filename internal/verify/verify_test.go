@@ -47,6 +47,8 @@ type setup struct {
 	// hidesIntents makes Stripe's list of PaymentIntents empty.
 	hidesIntents bool
 	listLag      time.Duration
+	// losesRefund replaces the response to a refund by 504, after the refund was made.
+	losesRefund bool
 }
 
 // unclaimedKey is the API key of a Stripe sandbox that is not yet attached to a Stripe account.
@@ -115,6 +117,11 @@ func install(t *testing.T, s setup) *installation {
 		isWebhook := strings.HasPrefix(r.URL.Path, "/webhooks/")
 		if isWebhook && s.blocked {
 			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		if s.losesRefund && r.URL.Path == "/v1/refunds" {
+			served.API.ServeHTTP(httptest.NewRecorder(), r)
+			w.WriteHeader(http.StatusGatewayTimeout)
 			return
 		}
 		if served.API.ServeHTTP(w, r); isWebhook {
@@ -313,6 +320,13 @@ func TestRejectedRefundIsRetriedByTheNextRun(t *testing.T) {
 	require.Equal(t, 1, in.countKept())
 	in.options.Confirm = func(context.Context, money.Money) bool { return false }
 	require.False(t, in.run(t).Has(verify.Failed))
+	require.Zero(t, in.countKept())
+}
+
+func TestRefundWithoutAResponseIsUnknown(t *testing.T) {
+	t.Parallel()
+	in := install(t, setup{provider: "alipay", losesRefund: true})
+	require.Contains(t, fmt.Sprintf("%+v", in.run(t)), "the result of the refund is unknown")
 	require.Zero(t, in.countKept())
 }
 

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"os"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -30,6 +31,18 @@ var marks = []struct {
 	{"\xff\xfe", "UTF-16", utf16LE},
 	{"\xfe\xff", "UTF-16", utf16BE},
 	{"\x84\x31\x95\x33", "GB 18030", simplifiedchinese.GB18030},
+}
+
+// Read reads a file, and converts it as Decode does.
+func Read(path string) ([]byte, error) {
+	content, err := os.ReadFile(path) //nolint:gosec // the operator names the file
+	if err != nil {
+		return nil, err
+	}
+	if content, err = Decode(content); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return content, nil
 }
 
 // Decode converts a file to UTF-8 without a byte order mark. A file that has no mark and is not UTF-16 is

@@ -2,6 +2,7 @@ package wechat
 
 import (
 	"context"
+	"errors"
 	"net/url"
 	"regexp"
 
@@ -39,6 +40,7 @@ var bankType = regexp.MustCompile(`^[A-Z]{2,12}_DEBIT$`)
 func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, fields map[string]string) psp.Result {
 	reported := p.QueryRefund(ctx, request)
 	if !reported.Undelivered {
+		reported.Err = errors.Join(psp.ErrNotRedirected, reported.Err)
 		return reported
 	}
 	to := destination{OutRefundNo: &request.RefundID, Type: core.String(fields["type"])}
@@ -57,15 +59,23 @@ func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, field
 	response, err := p.client.Post(ctx, consts.WechatPayAPIServer+"/v3/refund/domestic/refunds/"+url.PathEscape(reported.TradeNo)+"/apply-abnormal-refund", to)
 	if err != nil {
 		problem := p.failure(ctx, refunding, response, err)
-		reported = notDelivered(reported, problem.Code, problem.Message)
+		if problem.Verdict == psp.InDoubt {
+			return problem
+		}
 		reported.Err = problem.Err
-		return reported
+		return notDelivered(reported, problem.Code, problem.Message)
 	}
-	refund := new(refunddomestic.Refund)
-	if err := core.UnMarshalResponse(response.Response, refund); err != nil {
-		return p.QueryRefund(ctx, request)
+	var refund refunddomestic.Refund
+	if err := core.UnMarshalResponse(response.Response, &refund); err != nil {
+		reported = p.QueryRefund(ctx, request)
+	} else {
+		reported = refundResult(request, &refund)
 	}
-	return refundResult(request, refund)
+	if reported.Undelivered || reported.Verdict != psp.Pending && reported.Verdict != psp.Succeeded {
+		// WeChat Pay took the request, so a status that does not show the redirect proves no rejection.
+		return psp.Result{Verdict: psp.InDoubt, Code: reported.Code, Message: reported.Message, Err: reported.Err}
+	}
+	return reported
 }
 
 // notDelivered is the result for a refund that could not be redirected.
