@@ -23,14 +23,14 @@ var keyPageTexts = map[string]i18n.Text{
 	"key_is.noted_in_doubt": {
 		"This customer may have been charged. The key is not overdue, and your reconciler normally settles it by " +
 			"itself, so act only if the customer cannot wait.",
-		"该客户可能已被扣款。该幂等键尚未逾期，核对程序通常会自行了结，仅在客户无法等待时才需人工处置。",
+		"该客户可能已被扣款。该幂等键尚未逾期，查单任务通常会自行了结，仅在客户无法等待时才需人工处置。",
 	},
 	"key_is.overdue": {
 		"This key is overdue: your reconciler should have settled it by now, so a charge may lack its order. " +
 			"Look the payment up at the provider. Unless it is pending or disputed there, ask an engineer to " +
 			"check that the reconciler runs.",
-		"该幂等键已逾期：核对程序本应已将其了结，因此可能有扣款没有对应的订单。请在渠道后台查找这笔付款。" +
-			"除非它仍在处理中或存在争议，否则请工程师检查核对程序是否在运行。",
+		"该幂等键已逾期：查单任务本应已将其了结，因此可能有扣款没有对应的订单。请在渠道后台查找这笔付款。" +
+			"除非它仍在处理中或有拒付，否则请工程师检查查单任务是否在运行。",
 	},
 	"key_is.payment_in_doubt": {
 		"Nobody knows yet whether money moved: payonce keeps asking the provider, " +
@@ -58,16 +58,16 @@ var keyPageTexts = map[string]i18n.Text{
 	"key_is.unchecked": {
 		"Retries get status %d, and your reconciler will still check for a charge. The key is not overdue, " +
 			"so nothing has to be done now.",
-		"重试将得到状态码 %d，核对程序还会查找是否有扣款。该幂等键尚未逾期，目前无需处理。",
+		"重试将得到状态码 %d，查单任务还会查找是否有扣款。该幂等键尚未逾期，目前无需处理。",
 	},
 	"key_is.paid": {
 		"Your reconciler found a charge, and recorded an order or a refund for it. Your application shows which. " +
 			"Retries get status %d.",
-		"核对程序已查到扣款，并为其记录了订单或退款，具体请在您的应用中查看。重试将得到状态码 %d。",
+		"查单任务已查到扣款，并为其记录了订单或退款，具体请在您的应用中查看。重试将得到状态码 %d。",
 	},
 	"key_is.unpaid": {
 		"Your reconciler found no charge, and retries get status %d, so nothing has to be done.",
-		"核对程序未查到扣款，重试将得到状态码 %d，无需处理。",
+		"查单任务未查到扣款，重试将得到状态码 %d，无需处理。",
 	},
 	"key_is.closed": {
 		"The payment was closed unpaid, and retries get status %d, so nothing has to be done.",
@@ -134,7 +134,7 @@ var keyPageTexts = map[string]i18n.Text{
 	"end_reconciler": {
 		"With the safe checkout, you need no response: record the purchase as the runbook " +
 			"“Charged, but no order” shows, and your reconciler stores the response.",
-		"若使用安全的结账示例，则无需填写响应：按手册《已扣款，但没有订单》记录这笔购买，核对程序会存储响应。",
+		"若使用安全的结账示例，则无需填写响应：按手册《已扣款，但没有订单》记录这笔购买，查单任务会存储响应。",
 	},
 	"end_review": {"Review the decision", "核对处置内容"},
 

@@ -25,7 +25,7 @@ var keyTexts = map[string]i18n.Text{
 	},
 	"keys_term.unsettled": {
 		"The keys in doubt, and those with a response that your reconciler has yet to confirm, such as a decline.",
-		"存疑的幂等键，以及已有响应（例如扣款被拒）但核对程序尚未确认的幂等键。",
+		"存疑的幂等键，以及已有响应（例如扣款被拒）但查单任务尚未确认的幂等键。",
 	},
 	"keys_term.released": {
 		"An operator deleted the key, so that a retry runs again.", "操作人员删除了幂等键，使重试重新执行。",
@@ -50,10 +50,10 @@ var keyTexts = map[string]i18n.Text{
 	"key_downstream":      {"Downstream key", "下游幂等键"},
 	"key_user":            {"Customer", "客户"},
 	"key_note":            {"Note", "备注"},
-	"key_verdict":         {"Reconciler", "核对结果"},
+	"key_verdict":         {"Reconciler", "查单结果"},
 	"state.unsettled":     {"unsettled", "未了结"},
 	"state.dropped":       {"dropped doubt", "遗留的存疑记录"},
-	"verdict.":            {"not yet reconciled", "尚未核对"},
+	"verdict.":            {"not yet reconciled", "尚未查单"},
 	"verdict.paid":        {"found a charge", "已查到扣款"},
 	"verdict.unpaid":      {"found no charge", "未查到扣款"},
 	"verdict.closed":      {"can no longer be paid", "已无法再支付"},
@@ -70,15 +70,15 @@ var keyTexts = map[string]i18n.Text{
 		"A charge may still appear at the provider until %s. If you see none, wait until then.",
 		"在 %s 之前，渠道处仍可能出现扣款。若尚未查到，请等到那时再处置。",
 	},
-	"end_noted.release": {"Your reconciler will no longer look for this key's charge.", "核对程序将不再查找该幂等键的扣款。"},
+	"end_noted.release": {"Your reconciler will no longer look for this key's charge.", "查单任务将不再查找该幂等键的扣款。"},
 	"end_noted.respond": {
 		"Your reconciler still checks this key, and refunds a charge that your application has not recorded.",
-		"核对程序仍会核对该幂等键，并退还应用尚未记录的扣款。",
+		"查单任务仍会核对该幂等键，并退还应用尚未记录的扣款。",
 	},
 	"note_erase": {"Erase the note", "删除备注"},
 	"note_erase_hint": {
 		"Without its note, no reconciler will look for this key's charge. Check the provider yourself.",
-		"删除备注后，核对程序不再查找该幂等键的扣款，请自行向渠道核实。",
+		"删除备注后，查单任务不再查找该幂等键的扣款，请自行向渠道核实。",
 	},
 	"done.note_erased": {"The note is erased.", "备注已删除。"},
 	"done.end_respond": {"The response is stored.", "响应已存储。"},
@@ -104,7 +104,7 @@ var keyTexts = map[string]i18n.Text{
 	"keys_by":             {"by %s: %s", "%s：%s"},
 	"keys_no_doubt":       {"No key is in doubt.", "没有存疑的幂等键。"},
 	"keys_go_on":          {"Search older keys", "继续查找更早的幂等键"},
-	"keys_guard_old":      {"Upgrade the guard to use this filter.", "请升级 guard 后再使用该筛选条件。"},
+	"keys_guard_old":      {"Upgrade the guard to use this filter.", "请升级守卫后再使用该筛选条件。"},
 	"keys_cut": {
 		"Older keys may match too. One search examines %s keys, and this one reached back to %s. " +
 			"Search on, or filter by the time of the payment.",

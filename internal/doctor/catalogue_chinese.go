@@ -102,7 +102,7 @@ var chinese = map[Code]Translation{
 	},
 	SchemaMissing: {
 		"数据库中未安装 payonce", "所有请求都会失败。",
-		"请核对数据库名称。若无误，请运行 `payonce migrate`；只使用防护时运行 `payonce sql | psql`。",
+		"请核对数据库名称。若无误，请运行 `payonce migrate`；只使用守卫时运行 `payonce sql | psql`。",
 	},
 	SchemaOld: {
 		"数据库的模式版本过旧", "数据库比本程序旧：`payonce serve` 将拒绝启动。",
@@ -137,11 +137,11 @@ var chinese = map[Code]Translation{
 		"请查看错误信息。若无法加载 plpgsql 等库，说明 PostgreSQL 的软件包在运行期间被更改：请重启，仍无效则重新安装。若 guard 模式中的函数失败，请运行 `payonce migrate`。",
 	},
 	GuardOld: {
-		"防护的 SQL 函数过旧", "这些函数比本程序旧，缺少修正。",
-		"请运行 `payonce migrate`；只使用防护时运行 `payonce sql | psql -v ON_ERROR_STOP=1 DATABASE`。",
+		"守卫的 SQL 函数过旧", "这些函数比本程序旧，缺少修正。",
+		"请运行 `payonce migrate`；只使用守卫时运行 `payonce sql | psql -v ON_ERROR_STOP=1 DATABASE`。",
 	},
 	GuardNew: {
-		"防护的 SQL 函数更新", "这些函数比本程序新，本程序可以使用它们。",
+		"守卫的 SQL 函数更新", "这些函数比本程序新，本程序可以使用它们。",
 		"无需处理。`payonce migrate` 会保留它们，因为某个包可能需要它们。",
 	},
 	KeysUnlogged: {
@@ -154,7 +154,7 @@ var chinese = map[Code]Translation{
 	},
 	RoleWithoutGrants: {
 		"当前角色缺少权限", "使用该角色的服务器无法工作，诊断也未能检查全部项目。",
-		"请使用服务器的 URL 运行诊断，或向服务器的角色授予 payonce_app。只使用 guard 的服务不需要该授权，否则它将能读取订单并退款。",
+		"请使用服务器的 URL 运行诊断，或向服务器的角色授予 payonce_app。只使用守卫的服务不需要该授权，否则它将能读取订单并退款。",
 	},
 	ConnectOpen: {
 		"任何角色都可以连接该数据库", "角色属于整个集群。服务于其他数据库的 payonce_app 成员也能连接该数据库，读取订单和已保存的响应，并触发退款。",
@@ -209,15 +209,15 @@ var chinese = map[Code]Translation{
 		"请用 `payonce keys list --state in_doubt` 列出它们。" + startReconcilerInChinese + "`payonce proxy`（作用域 proxy/…）或您自己服务的幂等键需要人工处置：`payonce keys resolve`。",
 	},
 	NotesOverdue: {
-		"带备注的幂等键逾期未核对", "您的核对程序没有运行或无法得出结论，可能有扣款没有对应的订单。",
-		"请检查核对程序的调度和日志，见 docs/charged-but-no-order.zh-CN.md。",
+		"带备注的幂等键逾期未查单", "您的查单任务没有运行或无法得出结论，可能有扣款没有对应的订单。",
+		"请检查查单任务的调度和日志，见 docs/charged-but-no-order.zh-CN.md。",
 	},
 	DoubtsDropped: {
 		"有遗留的存疑记录", "这些尝试可能已扣款，但其幂等键已被清理、复用，或因重试失败而结束。",
 		"请将 `payonce keys list --state dropped` 的结果与渠道核对，见 docs/charged-but-no-order.zh-CN.md。",
 	},
 	InstallationFaulty: {
-		"防护的安装有问题", "guard.check_installation 发现了问题，例如缺少索引或授权。",
+		"守卫的安装有问题", "guard.check_installation 发现了问题，例如缺少索引或授权。",
 		"请按详情中给出的办法处理。",
 	},
 	ChargesOverdue: {
@@ -254,7 +254,7 @@ var chinese = map[Code]Translation{
 	},
 	CitusLayout: {
 		"Citus 的表分布不正确", "幂等键与其订单不在同一个工作节点上提交，故障切换可能导致重复扣款。",
-		"请停止服务器并运行 `payonce migrate --distribute`，见 docs/scaling.md。只使用防护或代理时可以忽略。",
+		"请停止服务器并运行 `payonce migrate --distribute`，见 docs/scaling.md。只使用守卫或代理时可以忽略。",
 	},
 	CitusNode: {
 		"Citus 节点不可用", "该节点上的商户会收到 503。",

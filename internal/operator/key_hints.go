@@ -29,7 +29,7 @@ func (d *Desk) ExplainNoMatch(ctx context.Context, l i18n.Language, f Filter) (s
 	case !d.searches && (IsReference(f.Text) || strings.Contains(f.Route, "{")):
 		return l.Sprintf(i18n.Text{
 			"The installed guard is too old to search for a reference, or for a route with {name}. Upgrade it.",
-			"已安装的 guard 版本过旧，无法按参考号或含 {name} 的路由查找，请升级。",
+			"已安装的守卫版本过旧，无法按参考号或含 {name} 的路由查找，请升级。",
 		}), nil
 	case IsReference(f.Text):
 		return l.Sprintf(i18n.Text{
