@@ -25,8 +25,7 @@ func newMigrate() *cobra.Command {
 privileges, which a restored dump may lack. That is one transaction. It then builds
 missing indexes while payments continue. If it fails or is stopped, you can run it
 again. See docs/upgrading.md for running servers. Connect as the role that is to
-own the schemas guard and payments, and directly, not through a pooler such as
-PgBouncer.
+own the schemas guard and payments, and directly or through a session pooler.
 
 It keeps the functions of a newer release. --rollback replaces that release's
 payment functions with those of this program, if the schema version is the same.

@@ -143,7 +143,7 @@ var catalogue = map[Code]explanation{
 	Pooler: {Note, "A connection pooler is in front of the database. In transaction mode it may give each transaction another session, " +
 		"where prepared statements are missing.",
 		"PgBouncer 1.21 or newer: set max_prepared_statements above 0. Any other: add default_query_exec_mode=exec to the URL. " +
-			"Run `payonce migrate` over a direct connection."},
+			"Run `payonce migrate` directly or through a session pooler."},
 	ConnectionPlain: {Warning, "Anybody on the network between this program and the database can read every payment, and change " +
 		"responses so that an order is charged again.",
 		"Put sslmode=verify-full and sslrootcert=FILE into the URL, and allow only hostssl lines in pg_hba.conf."},
@@ -168,7 +168,7 @@ var catalogue = map[Code]explanation{
 		"but without this release's corrections to those functions.",
 		"Stop the servers of the earlier release, then run `payonce migrate` with this version of the program."},
 	IndexMissing: {Warning, "Lists and metrics may read whole tables. Their results are right.",
-		"Run `payonce migrate` over a direct connection. Payments continue while it builds the indexes."},
+		"Run `payonce migrate` directly or through a session pooler. Payments continue while it builds the indexes."},
 	IndexBuilding: {Note, "Lists and metrics may be slow until the build ends. It waits for every older transaction.",
 		"Nothing. The output of `payonce migrate`, or the server's log, says what the build waits for."},
 	SchemaHidden: {Note, "This role may not read the version of the schema.",

@@ -82,7 +82,7 @@ var chinese = map[Code]Translation{
 	},
 	Pooler: {
 		"数据库前有连接池", "在事务模式下，连接池可能为每个事务分配不同的会话，其中没有预备语句。",
-		"PgBouncer 1.21 及以上：将 max_prepared_statements 设为大于 0。其他连接池：在 URL 中加上 default_query_exec_mode=exec。请通过直连运行 `payonce migrate`。",
+		"PgBouncer 1.21 及以上：将 max_prepared_statements 设为大于 0。其他连接池：在 URL 中加上 default_query_exec_mode=exec。请直连或通过会话模式的连接池运行 `payonce migrate`。",
 	},
 	ConnectionPlain: {
 		"数据库连接未加密", "本程序与数据库之间网络上的任何人都能读取每笔付款，并篡改响应使订单被再次扣款。",
@@ -122,7 +122,7 @@ var chinese = map[Code]Translation{
 	},
 	IndexMissing: {
 		"缺少索引", "列表和指标可能读取整张表，但结果是正确的。",
-		"请通过直接连接运行 `payonce migrate`。建立索引期间支付照常进行。",
+		"请直连或通过会话模式的连接池运行 `payonce migrate`。建立索引期间支付照常进行。",
 	},
 	IndexBuilding: {
 		"正在建立索引", "建立完成之前，列表和指标可能较慢。它会等待所有更早的事务结束。",
