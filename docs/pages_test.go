@@ -104,6 +104,9 @@ func TestLinksOfTheReleaseArchive(t *testing.T) {
 	require.FileExists(t, filepath.Join(archive, "clients/guard.sql"))
 
 	tagged := regexp.MustCompile(`https://github.com/payonce/payonce/blob/v` + version.Next() + `/([^)#\s]*)`)
+	readme := filepath.Join(archive, "README.md")
+	require.NotContains(t, copied[readme], "make ", "the archive has no Makefile")
+	delete(copied, readme)
 	rewritten := 0
 	for path, page := range copied {
 		for _, link := range tagged.FindAllStringSubmatch(page, -1) {

@@ -19,8 +19,16 @@ for file in "payonce-$version-py3-none-any.whl" "payonce-$version.tgz" payonce-{
     grep -qF "  $file" dist/SHA256SUMS || fail "make dist built no $file"
 done
 
-mkdir "$work/unpacked" "$work/empty"
-tar -xzf dist/payonce_*.tar.gz -C "$work/unpacked" --strip-components 1
+# Follow the installation page, with dist/ as the release. For `go install`, this clone stands in for the published
+# module, which must have no replace directive.
+if grep -q '^replace' go.mod; then fail "go install would refuse go.mod"; fi
+mkdir dist/installed "$work/empty"
+sed "s|^release=.*|release=file://$clone/dist|; s|=linux_amd64|=$(go env GOOS)_$(go env GOARCH)|; s|@latest||" \
+    docs/install.md >dist/installed/page.md
+(cd dist/installed && GOMODCACHE=$(go env GOMODCACHE) GOPATH=$PWD/go CGO_ENABLED=0 GOFLAGS=-trimpath \
+    "$clone/scripts/follow-page.sh" page.md)
+[ -x dist/installed/go/bin/pspsim ] || fail "go install installed no simulator"
+mv dist/installed/payonce_*/ "$work/unpacked"
 printf '#!/bin/sh\necho "Go must not be needed here" >&2\nexit 127\n' >"$work/unpacked/go"
 chmod +x "$work/unpacked/go"
 [[ $("$work/unpacked/payonce" --version) == "payonce v$version "* ]] || fail "the binary is not version $version"
