@@ -17,7 +17,7 @@ var (
 	translated = []string{
 		"README", "docs/concepts", "docs/tutorial-guard", "docs/tutorial-api", "docs/renewals",
 		"docs/charged-but-no-order", "docs/own-table", "docs/README", "docs/going-live",
-		"docs/client",
+		"docs/client", "docs/install", "docs/faq",
 		"docs/own-table-payment-codes",
 	}
 	arrows = regexp.MustCompile(`\w+-+>>\w+`)

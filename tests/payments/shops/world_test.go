@@ -55,6 +55,8 @@ type world struct {
 	gate      *gate
 	simulator *pspsim.Simulator
 	buyers    []*buyer
+
+	simulatorURL string
 }
 
 func newWorld(t *testing.T, shop program) *world {
@@ -87,7 +89,7 @@ func newWorld(t *testing.T, shop program) *world {
 		current.Store(w.payonce)
 	}
 	w.serve(db)
-	w.simulator, w.address = simulator, address
+	w.simulator, w.simulatorURL, w.address = simulator, simulated.URL, address
 	web.Config.Handler = w.gate.wrap(http.HandlerFunc(func(response http.ResponseWriter, r *http.Request) {
 		current.Load().API.ServeHTTP(response, r)
 	}))
