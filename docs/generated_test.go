@@ -22,7 +22,10 @@ func TestGeneratedCases(t *testing.T) {
 		text := casetext.Describe(i18n.Locale{}, casetext.Case{Kind: kind, OrderID: "1001"})
 		rows = append(rows, []string{"`" + kind + "`", text.Happened, text.ToDo})
 	}
-	generated.Page(t, "cases", "Kinds of cases", generated.Table([]string{"kind", "what happened", "what to do"}, rows))
+	rules, err := os.ReadFile("testdata/cases.md.in")
+	require.NoError(t, err)
+	kinds := generated.Table([]string{"kind", "what happened", "what to do"}, rows)
+	generated.Page(t, "cases", "Kinds of cases", kinds, string(rules))
 }
 
 func TestGeneratedRunbook(t *testing.T) {

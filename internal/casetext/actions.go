@@ -14,7 +14,7 @@ import (
 // RepayOutside if the provider can never make the refund.
 type Action string
 
-// The actions. docs/support.md explains them.
+// The actions. docs/reference/cases.md explains them.
 const (
 	RefundAgain      Action = "refund_again"
 	RefundExtra      Action = "refund_extra"

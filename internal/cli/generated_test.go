@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	_ "embed"
 	"strings"
 	"testing"
 
@@ -10,9 +11,12 @@ import (
 	"github.com/payonce/payonce/internal/testkit/generated"
 )
 
+//go:embed testdata/output-formats.md.in
+var outputFormats string
+
 func TestGeneratedCLI(t *testing.T) {
 	t.Parallel()
-	generated.Page(t, "cli", "Commands and settings", renderHelp(newRoot())...)
+	generated.Page(t, "cli", "Commands and settings", append([]string{outputFormats}, renderHelp(newRoot())...)...)
 }
 
 func renderHelp(cmd *cobra.Command) []string {
