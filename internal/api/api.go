@@ -222,7 +222,6 @@ func (api *API) getMetrics(w http.ResponseWriter, r *http.Request) { api.metrics
 
 func (api *API) readyz(w http.ResponseWriter, r *http.Request) {
 	if api.draining.Load() {
-		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, httpserver.Stopping.Problem())
 		return
 	}
@@ -234,7 +233,6 @@ func (api *API) readyz(w http.ResponseWriter, r *http.Request) {
 		api.failDatabase(w, r, err)
 	default:
 		api.log.ErrorContext(r.Context(), "not ready: the database refuses what a charge needs; run `payonce doctor`", "error", err)
-		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, httpserver.DatabaseUnavailable.Problem())
 	}
 }

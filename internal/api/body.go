@@ -37,7 +37,6 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]byte, *fields, *https
 		rejected := httpserver.BodyTooLarge.Detail(fmt.Sprintf("At most %d bytes.", maxBody))
 		return nil, nil, &rejected
 	case err != nil:
-		httpserver.RetryAfter(w, time.Second)
 		rejected := httpserver.BodyIncomplete.Problem()
 		return nil, nil, &rejected
 	}

@@ -46,7 +46,6 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if err != nil {
-		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, httpserver.BodyIncomplete.Problem())
 		return
 	}
@@ -56,7 +55,6 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 	notification, err := provider.ParseNotification(r.Context(), r.Header, body)
 	if errors.Is(err, psp.ErrLookupFailed) {
 		api.log.WarnContext(r.Context(), "could not apply a webhook; the provider will send it again", "provider", name, "account", account, "error", httpserver.Truncate(err.Error()))
-		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, notificationFailed.Problem())
 		return
 	}
@@ -83,7 +81,6 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 		info.Outcome = string(effect)
 	}
 	if err != nil || !effect.Acknowledged() {
-		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, notificationFailed.Problem())
 		return
 	}

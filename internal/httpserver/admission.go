@@ -62,6 +62,5 @@ func (a *Admission) AdmitFirstStep(next http.HandlerFunc) http.HandlerFunc {
 // overloaded server would flood its log.
 func rejectBusy(w http.ResponseWriter, r *http.Request) {
 	InfoOf(r.Context()).Outcome = ServerBusy.Code()
-	RetryAfter(w, time.Second)
 	WriteProblem(w, ServerBusy.Problem())
 }

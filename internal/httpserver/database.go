@@ -4,7 +4,6 @@ import (
 	"errors"
 	"log/slog"
 	"net/http"
-	"time"
 
 	"github.com/payonce/payonce/internal/database/postgres"
 )
@@ -23,6 +22,5 @@ func FailDatabase(w http.ResponseWriter, r *http.Request, log *slog.Logger, err 
 		kind = InternalError
 	}
 	info.Outcome = kind.Code()
-	RetryAfter(w, time.Second)
 	WriteProblem(w, kind.Problem())
 }

@@ -123,25 +123,28 @@ type Problem struct {
 	Field  string `json:"field,omitempty"`
 }
 
-// HTTPStatus is the status that the problem is sent with.
-func (p Problem) HTTPStatus() int { return p.Status }
+func (p Problem) common() Problem { return p }
 
 // AnyProblem is a Problem, or a struct that embeds one.
-type AnyProblem interface{ HTTPStatus() int }
+type AnyProblem interface{ common() Problem }
 
 // ProblemType is the media type of a problem.
 const ProblemType = "application/problem+json"
 
-// WriteProblem writes a problem response.
+// WriteProblem writes a problem response. Clients may rely on Retry-After instead of reading the body, so a problem
+// with RetrySameKey always has that header. It says one second unless the caller has set it.
 func WriteProblem(w http.ResponseWriter, p AnyProblem) {
+	if p.common().Retry == RetrySameKey && w.Header().Get("Retry-After") == "" {
+		RetryAfter(w, time.Second)
+	}
 	body, err := json.Marshal(p)
 	if err != nil {
-		w.WriteHeader(p.HTTPStatus())
+		w.WriteHeader(p.common().Status)
 		return
 	}
 	w.Header().Set("Content-Type", ProblemType)
 	w.Header().Set("Cache-Control", "no-store")
-	w.WriteHeader(p.HTTPStatus())
+	w.WriteHeader(p.common().Status)
 	_, _ = w.Write(body)
 }
 
