@@ -1,22 +1,28 @@
 package api
 
 import (
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/proxy"
+	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
 func TestAnUnknownOutcomeIsLoggedAsAnError(t *testing.T) {
@@ -46,6 +52,37 @@ func TestEveryOutcomeHasItsResponse(t *testing.T) {
 		require.Equal(t, !slices.Contains(noRow, outcome), ok, outcome)
 	}
 	require.Len(t, problemByOutcome, len(expected)-len(noRow))
+}
+
+func TestRetryAfterComesExactlyWithSameKey(t *testing.T) {
+	t.Parallel()
+	api := &API{log: slog.New(slog.DiscardHandler)}
+	check := func(respond http.HandlerFunc) string {
+		t.Helper()
+		w := httptest.NewRecorder()
+		respond(w, httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/charges", nil))
+		var problem httpserver.Problem
+		require.NoError(t, json.Unmarshal(w.Body.Bytes(), &problem))
+		wait := w.Header().Get("Retry-After")
+		require.Equal(t, problem.Retry == httpserver.RetrySameKey, wait != "", problem.Code)
+		return wait
+	}
+	for _, kind := range append(apiProblems(), refundRepeated) {
+		check(func(w http.ResponseWriter, _ *http.Request) {
+			httpserver.WriteProblem(w, problem{Problem: kind.Problem()})
+		})
+	}
+	for outcome := range problemByOutcome {
+		require.Contains(t, []string{"", "7"}, check(func(w http.ResponseWriter, r *http.Request) {
+			api.writeResult(w, r, payments.Result{Outcome: outcome, RetryAfter: 7 * time.Second})
+		}))
+	}
+	require.Equal(t, "1", check(func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, math.NaN()) }))
+	unused, err := pgxpool.New(t.Context(), "postgres://"+freeport.Closed()) // it connects at its first use
+	require.NoError(t, err)
+	t.Cleanup(unused.Close)
+	panics := http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic("a bug") })
+	require.Equal(t, "1", check(httpserver.Observed(api.log, metrics.New(unused, api.log), panics).ServeHTTP))
 }
 
 // apiProblems lists every problem that the payment API can respond with.

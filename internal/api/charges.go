@@ -114,7 +114,11 @@ func (api *API) readCharge(fields *fields, guarded guard.Request) (payments.Char
 	})
 	var fieldError *psp.FieldError
 	if errors.As(err, &fieldError) {
-		return payments.ChargeRequest{}, invalidField(fieldError.Field, fieldError.Problem)
+		rejected := invalidField(fieldError.Field, fieldError.Problem)
+		if fieldError.Field == "expires_at" {
+			rejected.Detail += " It belongs to the order: send it in POST /v1/orders, before the first charge."
+		}
+		return payments.ChargeRequest{}, rejected
 	}
 	if err != nil {
 		return payments.ChargeRequest{}, invalidField("provider", err.Error())
@@ -188,8 +192,11 @@ func (api *API) writeResult(w http.ResponseWriter, r *http.Request, result payme
 		api.log.ErrorContext(r.Context(), "the database returned an unknown outcome", "outcome", result.Outcome)
 		kind = httpserver.InternalError
 	}
-	p := problem{Problem: kind.Problem()}
 	m := result.Movement
+	if result.Outcome == guard.Mismatch && m.Kind == payments.Refund {
+		kind = refundRepeated
+	}
+	p := problem{Problem: kind.Problem()}
 	p.OrderID, p.ChargeID, p.ProviderCode = m.OrderID, m.ID, result.Code
 	if m.Kind == payments.Refund {
 		p.ChargeID, p.RefundID = m.ChargeID, m.ID

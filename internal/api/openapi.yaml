@@ -530,7 +530,18 @@ paths:
                 order_busy: { $ref: '#/components/examples/order_busy' }
         '408': { $ref: '#/components/responses/Incomplete' }
         '413': { $ref: '#/components/responses/TooLarge' }
-        '422': { $ref: '#/components/responses/KeyReused' }
+        '422':
+          description: |
+            The key was used with another request. If this request has no `refund_id`, and the key has already refunded
+            this amount of this order, `retry` is `never` and `refund_id` names that refund.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                key_reused: { $ref: '#/components/examples/key_reused' }
         '500': { $ref: '#/components/responses/InternalError' }
         '502': { $ref: '#/components/responses/ProviderRejected' }
         '503': { $ref: '#/components/responses/Unavailable' }
@@ -1181,7 +1192,7 @@ components:
       schema: { type: string, const: "true" }
     RetryAfter:
       required: false
-      description: The seconds to wait before a retry. Present whenever `retry` is `same_key`, except with status 500.
+      description: The seconds to wait before a retry. An error has this header exactly when its `retry` is `same_key`.
       schema: { type: integer, minimum: 1 }
   responses:
     BadRequest:
@@ -1453,6 +1464,17 @@ components:
           description: |
             Why `deliverable` is false: refused, unpaid, disputed, returned, oversold, payment_reversed,
             refunded_at_provider, refund_failed or unconfirmed. Later versions may add reasons.
+        payment_status:
+          type: string
+          description: |
+            What to tell the buyer. `unpaid`: nothing is paid, though a code or voucher may await its buyer.
+            `confirming`: a debit has no result yet. `closed`: the order has ended without a payment. `paid`: exactly
+            when `deliverable` is true, also after a partial refund or a second payment. `refunding`: all that is left
+            is on its way back, or payonce will send it. `refunded`: refunds, recorded repayments and lost disputes
+            have returned every payment, also a late one. `under_review`: staff or the bank must decide, as after a
+            dispute or a failed refund. `resolved`: staff have closed the case with money left on record. Treat any
+            other value as `under_review`. Lists omit the field, and so does a server whose database awaits
+            `payonce migrate`.
         refused_at: { type: string, format: date-time, description: When you refused the order. }
         disputed: { type: integer, format: int64, minimum: 1, description: 'How much the buyer''s bank took back; left out if nothing, or once it was won.' }
         expires_at: { type: string, format: date-time, description: When the order closes if it is not paid; left out if it never does. }

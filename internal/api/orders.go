@@ -28,6 +28,8 @@ type orderBody struct {
 	Refunding           int64  `json:"refunding"`
 	Deliverable         bool   `json:"deliverable"`
 	UndeliverableReason string `json:"undeliverable_reason,omitempty"`
+	// PaymentStatus is what to tell the buyer. Lists leave it out.
+	PaymentStatus string `json:"payment_status,omitempty"`
 	// Disputed is the amount that chargebacks have taken and not returned.
 	Disputed int64 `json:"disputed,omitempty"`
 	// ExpiresAt is when the order closes if it is not paid.
@@ -47,6 +49,7 @@ func orderBodyOf(order payments.Order) orderBody {
 		Refunding: order.Refunding, Deliverable: order.Deliverable, UndeliverableReason: order.UndeliverableReason,
 		ExpiresAt: order.ExpiresAt.UTC(), CancelledAt: order.CancelledAt.UTC(), RefusedAt: order.RefusedAt.UTC(),
 		CreatedAt: order.CreatedAt.UTC(), UpdatedAt: order.UpdatedAt.UTC(), Metadata: order.Metadata,
+		PaymentStatus: order.PaymentStatus,
 	}
 }
 
@@ -238,7 +241,6 @@ func (api *API) eraseOrder(w http.ResponseWriter, r *http.Request) {
 		kind := problemByOutcome[outcome].Says("Nothing was erased: a charge has no final status. Cancel the order or wait, then try again.")
 		p := problem{Problem: kind.Problem()}
 		p.OrderID = id
-		httpserver.RetryAfter(w, time.Second)
 		httpserver.WriteProblem(w, p)
 		return
 	}
@@ -257,5 +259,5 @@ func (api *API) eraseOrder(w http.ResponseWriter, r *http.Request) {
 // writeOrderOutcome writes the problem for an outcome that left an order unchanged.
 func (api *API) writeOrderOutcome(w http.ResponseWriter, r *http.Request, id string, outcome guard.Outcome) {
 	order := payments.Movement{OrderID: id}
-	api.writeResult(w, r, payments.Result{Outcome: outcome, RetryAfter: time.Second, Movement: order})
+	api.writeResult(w, r, payments.Result{Outcome: outcome, Movement: order})
 }

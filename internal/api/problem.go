@@ -22,10 +22,15 @@ var (
 	refundNotPossible = httpserver.NewKind("refund_not_possible", http.StatusPaymentRequired, "The provider can never make this refund", httpserver.RetryNever).
 				Says("provider_code says why. The money stays with you. If you still owe it, repay the buyer in another way and record that in the console.")
 	declined = httpserver.NewKind("charge_declined", http.StatusPaymentRequired, "The provider refused the charge for good", httpserver.RetryNewKey).
-			Says("The buyer did not pay; provider_code says why. Only this charge has ended. For another attempt, such as with another card, charge the same order with a new key.")
+			Says("The charge was declined; provider_code says why. Only this charge has ended. For another attempt, such as with another card, charge the same order with a new key.")
 	buyerRequired = httpserver.NewKind("buyer_required", http.StatusPaymentRequired, "The saved card cannot be charged without the buyer", httpserver.RetryNever).
 			Says("No money moved; provider_code and advice_code say why. Ask the buyer to pay this order, with a new key.")
 )
+
+// refundRepeated is key_reused for a refund that its key has already made.
+var refundRepeated = httpserver.KeyReused.WithRetry(httpserver.RetryNever).
+	Says("This key has already made a refund of this amount, and a new key would make it again. " +
+		"GET /v1/refunds/{id} shows it.")
 
 // replaceOrder describes the only safe way to create another order for the same purchase. payonce does not know that
 // the two orders belong together, so the buyer could pay both unless the first is closed.

@@ -19,6 +19,7 @@ BEGIN
                'authorize', 'get_installation', 'start_charge', 'start_refund', 'finish_attempt', 'record_evidence', 'journal_unanswered', 'withdraw_claim', 'store_response',
                'start_reversal', 'withdraw_reversal', 'claim_dispute_check', 'record_dispute_check', 'list_open_disputes', 'dispute_check_age',
                'create_order', 'cancel_order', 'get_order', 'list_orders', 'get_movement', 'get_charge', 'find_response', 'apply_webhook',
+               'read_order',
                'get_recovery', 'recovery_status', 'track_recovery', 'needs_lookup', 'plan_lookup', 'plan_retry_lookup',
                'record_lookup', 'record_list',
                'refuse_order', 'list_due_refusals', 'claim_refusal', 'count_late_refusals', 'count_late_extra_payments',

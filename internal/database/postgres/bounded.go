@@ -146,6 +146,12 @@ func IsDenied(err error) bool {
 	return ok && refused.Code == "42501"
 }
 
+// IsUndefinedFunction reports whether err says that a function does not exist.
+func IsUndefinedFunction(err error) bool {
+	reported, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && reported.Code == "42883"
+}
+
 // IsUniqueViolation reports whether err is a violation of the named unique index.
 func IsUniqueViolation(err error, index string) bool {
 	var reported *pgconn.PgError

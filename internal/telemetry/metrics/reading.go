@@ -2,13 +2,11 @@ package metrics
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -183,11 +181,6 @@ func (c *cached) read(done chan struct{}) {
 	c.values, c.at, c.took, c.failed = values, time.Now(), time.Since(start), err != nil
 }
 
-func isUndefinedFunction(err error) bool {
-	reported, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && reported.Code == "42883"
-}
-
 func (c *cached) ask() ([]float64, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
 	defer cancel()
@@ -197,7 +190,7 @@ func (c *cached) ask() ([]float64, error) {
 		targets[i] = &columns[i]
 	}
 	err := c.pool.QueryRow(ctx, c.reading.SQL).Scan(targets...)
-	if c.reading.Optional && (postgres.IsDenied(err) || isUndefinedFunction(err)) {
+	if c.reading.Optional && (postgres.IsDenied(err) || postgres.IsUndefinedFunction(err)) {
 		return nil, nil
 	}
 	if err != nil {

@@ -56,6 +56,17 @@ DECLARE
 BEGIN
     v_claim := guard.claim(p_scope => p_merchant, p_key => p_key, p_request_path => p_request_path,
                            p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+    IF v_claim.outcome = 'mismatch' AND p_refund_id IS NULL THEN
+        -- If this key has already made this refund, a new key would make it again. Return the refund, so that the
+        -- client is told not to retry. With a refund ID, a new key is safe.
+        SELECT * INTO v_row
+          FROM payments.movements AS m
+         WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.kind = 'refund') IS TRUE
+           AND (m.idempotency_key = p_key AND m.amount = p_amount AND m.status <> 'failed') IS TRUE;
+        IF FOUND THEN
+            RETURN payments.build_result(p_outcome => 'mismatch', p_attempt => v_row);
+        END IF;
+    END IF;
     IF v_claim.outcome <> 'claimed' THEN
         RETURN payments.claim_failure_result(p_claim => v_claim, p_merchant => p_merchant, p_key => p_key, p_order_id => p_order_id,
                                              p_token => CASE WHEN p_again THEN p_token END, p_lease => p_lease);
@@ -173,6 +184,7 @@ COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, t
 'Claims the key and starts a refund of a paid order. Without p_refund_id, one is derived. Outcomes beside those of guard.claim:
   claimed                 as in start_charge. movement is the refund, charge its payment.
   query_first             query movement at its provider, call record_evidence, and call again with its ID as p_queried.
+  mismatch                movement is set if the request has no refund ID, and its key has already made this refund.
   look_first              as in start_charge.
   list_first              commits may be lost: apply the provider''s list of the refunds of the payment in movement, and call
                           again with p_listed: applied, or no_list if the provider has none and was asked about the references from

@@ -132,6 +132,50 @@ func (s *shop) listFilters(path string, filters openapi3.Parameters, samples map
 	return calls
 }
 
+// listPaymentStatuses returns a read of a new order for each payment_status.
+func (s *shop) listPaymentStatuses() (calls []call) {
+	after := func(order string, do func(order string)) string {
+		do(order)
+		return order
+	}
+	act := func(action string) func(string) {
+		return func(order string) { s.post("/v1/orders/"+order+"/"+action, "") }
+	}
+	run := func(statements ...string) func(string) {
+		return func(order string) {
+			for _, sql := range statements {
+				s.exec(sql, order)
+			}
+		}
+	}
+	const closeCase = `SELECT payments.operator_resolve_case(
+		(SELECT case_id FROM payments.cases WHERE order_id = $1 AND resolved_at IS NULL), 'ann', 'kept')`
+	hold := run("SELECT payments.operator_record_repayment('shop', $1, 'bank', 1000, 'ann', 'asked')",
+		"SELECT payments.operator_reverse_repayment('shop', $1, 'bank', 'ann', 'a mistake')", closeCase)
+	debit := run("UPDATE payments.movements SET debiting = true WHERE order_id = $1")
+	orders := map[string]func() string{
+		"unpaid":       func() string { return s.charge("shop", s.name(), code) },
+		"confirming":   func() string { return after(s.charge("shop", s.name(), code), debit) },
+		"closed":       func() string { return after(s.create(), act("cancel")) },
+		"paid":         s.pay,
+		"refunding":    func() string { return after(s.pay(), act("refuse")) },
+		"refunded":     func() string { return after(s.pay(), func(order string) { s.refund(order, 1000) }) },
+		"under_review": func() string { return after(s.pay(), hold) },
+		"resolved":     func() string { return after(after(s.pay(), hold), run(closeCase)) },
+	}
+	for _, status := range slices.Sorted(maps.Keys(orders)) {
+		calls = append(calls, call{"GET /v1/orders/{id} that is " + status, func() func() {
+			path := "/v1/orders/" + orders[status]()
+			read := func() {
+				require.Contains(s.t, s.send("shop", http.MethodGet, path, ""), `"payment_status":"`+status+`"`)
+			}
+			read() // A connection's first call also plans its queries.
+			return read
+		}})
+	}
+	return calls
+}
+
 // listWrites prepares a request for each route that changes something.
 func (s *shop) listWrites() map[string]func() func() {
 	on := func(prepare func() string, do func(order string)) func() func() {

@@ -28,6 +28,8 @@ const (
 	fewBuffers    = 100
 	// plainPage is the most buffers for a page of 100 plainly paid orders.
 	plainPage = 500
+	// paidOrder is the most buffers for reading a plainly paid order: its row, and the way to it through one index.
+	paidOrder = 5
 	// busyPage is the most buffers for a page of 20 among 3,000 processing orders.
 	busyPage = 500
 )
@@ -99,6 +101,9 @@ func compareSizes(t *testing.T, orders int) {
 			if strings.HasPrefix(name, "GET /v1/orders") && strings.HasSuffix(name, " of plain") {
 				assert.LessOrEqual(t, after, plainPage, name)
 			}
+			if strings.HasSuffix(name, " that is paid") {
+				assert.LessOrEqual(t, after, paidOrder, name)
+			}
 			if strings.HasSuffix(name, " of busy") {
 				assert.LessOrEqual(t, after, busyPage, name)
 			}
@@ -111,7 +116,8 @@ func compareSizes(t *testing.T, orders int) {
 func measure(t *testing.T, orders int, step time.Duration) (names []string, buffers map[string][]int) {
 	s := openShop(t)
 	s.grow(orders, step)
-	calls := slices.Concat(s.listAPICalls(), s.listConsoleCalls(), s.listKeySearches(), s.listBackgroundCalls())
+	calls := slices.Concat(s.listAPICalls(), s.listConsoleCalls(), s.listKeySearches(), s.listBackgroundCalls(),
+		s.listPaymentStatuses())
 	calls = slices.DeleteFunc(calls, func(c call) bool { return !regexp.MustCompile(*only).MatchString(c.name) })
 	buffers = map[string][]int{}
 	for _, c := range calls {

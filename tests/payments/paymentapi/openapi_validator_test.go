@@ -72,6 +72,9 @@ var validationOptions = &openapi3filter.Options{
 }
 
 func (d described) check(r *http.Request, answer *recorded) error {
+	if err := checkRetryAfter(r, answer); err != nil {
+		return err
+	}
 	request := d.findRoute(r)
 	if request == nil {
 		// openapi.yaml describes the response to an unknown path or method only in prose, so the
@@ -108,6 +111,21 @@ func (d described) check(r *http.Request, answer *recorded) error {
 		return d.checkRequest(r.Context(), request)
 	case answer.Header().Get("Content-Type") == httpserver.ProblemType:
 		return checkProblem(listed.Value, answer)
+	}
+	return nil
+}
+
+// checkRetryAfter requires an error to have Retry-After exactly when its retry is same_key.
+func checkRetryAfter(r *http.Request, answer *recorded) error {
+	if answer.status < http.StatusBadRequest || r.Method == http.MethodHead {
+		return nil
+	}
+	var problem struct{ Retry httpserver.Retry }
+	if err := json.Unmarshal(answer.body.Bytes(), &problem); err != nil {
+		return err
+	}
+	if wait := answer.Header().Get("Retry-After"); (wait != "") != (problem.Retry == httpserver.RetrySameKey) {
+		return fmt.Errorf("retry is %s, and Retry-After is %q", problem.Retry, wait)
 	}
 	return nil
 }
@@ -167,6 +185,10 @@ func checkProblem(listed *openapi3.Response, answer *recorded) error {
 	}
 	if err := json.Unmarshal(answer.body.Bytes(), &got); err != nil {
 		return err
+	}
+	if got.Code == "key_reused" && strings.Contains(answer.body.String(), `"refund_id":`) {
+		// The response's description gives this problem another retry than its example has.
+		got.Retry = map[string]string{"never": "new_key"}[got.Retry]
 	}
 	if example := listed.Content[httpserver.ProblemType].Examples[got.Code]; example != nil {
 		text, err := json.Marshal(example.Value.Value)

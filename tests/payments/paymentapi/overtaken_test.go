@@ -20,7 +20,7 @@ func TestRequestsDuringASchemaChange(t *testing.T) {
 		kind, name string
 		ask        func() answer
 	}{
-		{"FUNCTION", "get_order", func() answer { return h.get("/v1/orders/known") }},
+		{"TABLE", "orders", func() answer { return h.get("/v1/orders/known") }},
 		{"FUNCTION", "create_order", order},
 		{"TABLE", "movements", charge},
 	} {

@@ -128,6 +128,9 @@ func (w *world) settleFulfilment() {
 			w.checkFulfilled(o)
 		}
 	}
+	if !w.aborted {
+		w.checkFinalStatuses(in)
+	}
 }
 
 // awaitRest waits until payonce has no refund or event left to send, but for at most a month.

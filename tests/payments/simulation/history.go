@@ -145,6 +145,9 @@ func (l *lab) run(h history) result {
 		}
 		w.disarmFaults()
 		w.checkOwed()
+		if n%8 == 0 { // A check after every step would slow the simulation down.
+			w.checkStatuses(w.installations[0])
+		}
 		if w.backOffice {
 			w.checkOpenAdvice()
 		}
@@ -203,6 +206,7 @@ func (w *world) settle() {
 	for _, in := range w.installations {
 		if !w.aborted {
 			w.checkFinalState(in)
+			w.checkFinalStatuses(in)
 		}
 	}
 }
