@@ -75,7 +75,7 @@ func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, eac
 			return err
 		}
 		err = forEach(ctx, b, func(m logRow) error {
-			repaid.add(rowRepaymentTotal, time.Time{}, m, 1)
+			repaid.add(rowRepaymentTotal, time.Time{}, m)
 			repayments = append(repayments, m)
 			return nil
 		}, readRepayments.SQL, readRepayments.Args(b.scope(period))...)
@@ -83,7 +83,7 @@ func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, eac
 			return err
 		}
 		return forEachHeld(ctx, b, func(m logRow) error {
-			totals.add(rowTotal, time.Time{}, m, 1)
+			totals.add(rowTotal, time.Time{}, m)
 			return each(m)
 		}, readLog.SQL, readLog.Args(b.scope(period))...)
 	})
