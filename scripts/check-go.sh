@@ -33,7 +33,7 @@ minor=$(echo "$found" | sed -n 's/.*go1\.\([0-9]*\).*/\1/p')
 
 $error
 
-Go is installed, but could not download what payonce needs: $(sed -n 's/^toolchain go/Go /p' go.mod), and the modules in go.mod.
+Go is installed, but could not download what go.mod names: $(sed -n 's/^toolchain go/Go /p' go.mod) and the modules.
 If your network blocks Go's module proxy, set GOPROXY to a mirror. In mainland China, for example:
     go env -w GOPROXY=https://goproxy.cn,direct
 docs/install.md says more, and how to install payonce without Go.

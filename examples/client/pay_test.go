@@ -215,7 +215,8 @@ type ended struct {
 // run runs the program to its end.
 func (p program) run(address, order, amount string) ended {
 	p.t.Helper()
-	command := exec.CommandContext(p.t.Context(), p.command[0], slices.Concat(p.command[1:], []string{order, amount, "CNY"})...)
+	arguments := slices.Concat(p.command[1:], []string{order, amount, "CNY"})
+	command := exec.CommandContext(p.t.Context(), p.command[0], arguments...)
 	command.Dir = p.folder
 	command.Env = append(os.Environ(), "PAYONCE_URL="+address, "PAYONCE_API_KEY="+apiKey, "PAYONCE_BUDGET="+p.budget)
 	var stdout, stderr strings.Builder

@@ -97,7 +97,7 @@ func send(ctx context.Context, method, path, key string, body []byte) (reply, er
 	url, tries := cmp.Or(os.Getenv("PAYONCE_URL"), "http://127.0.0.1:8080")+path, 0
 	return repeat(ctx, func() (reply, error) {
 		tries++
-		request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+		request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body)) //nolint:gosec // our URL
 		if err != nil {
 			return reply{}, backoff.Permanent(err)
 		}
@@ -106,7 +106,7 @@ func send(ctx context.Context, method, path, key string, body []byte) (reply, er
 			request.Header.Set("Content-Type", "application/json")
 			request.Header.Set("Idempotency-Key", key)
 		}
-		response, err := client.Do(request)
+		response, err := client.Do(request) //nolint:gosec // our URL
 		if err != nil {
 			return reply{}, err
 		}

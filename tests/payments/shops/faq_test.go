@@ -38,7 +38,8 @@ func TestCommandsOfTheFAQ(t *testing.T) {
 		return found
 	}
 	readCharge := func(order string) view {
-		return read("/v1/charges/" + regexp.MustCompile(`ch_\w+`).FindString(w.api.Get(ctx, "/v1/charges?order_id="+order).Body))
+		listed := w.api.Get(ctx, "/v1/charges?order_id="+order).Body
+		return read("/v1/charges/" + regexp.MustCompile(`ch_\w+`).FindString(listed))
 	}
 	awaitOrder := func(order, text string) {
 		w.await(order+" with "+text, func() bool {

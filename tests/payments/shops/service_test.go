@@ -42,8 +42,8 @@ func (r *reader) prepareMachine(page string) string {
 
 // requireSecretsArePrivate checks the checklist's folder and the service's.
 func (r *reader) requireSecretsArePrivate() {
-	service := filepath.Join(r.machine, "etc/payonce-server")
-	for folder, forbidden := range map[string]fs.FileMode{filepath.Join(r.folder, "payonce-setup"): 0o077, service: 0o027} {
+	setup, service := filepath.Join(r.folder, "payonce-setup"), filepath.Join(r.machine, "etc/payonce-server")
+	for folder, forbidden := range map[string]fs.FileMode{setup: 0o077, service: 0o027} {
 		require.FileExists(r.t, filepath.Join(folder, "server-url.txt"))
 		require.NoError(r.t, filepath.Walk(folder, func(path string, file fs.FileInfo, err error) error {
 			require.NoError(r.t, err)
