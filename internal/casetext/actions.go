@@ -125,7 +125,7 @@ var (
 var revisedSteps = map[Action]i18n.Text{
 	RefundExtra: {
 		"Refund the extra payment[, transaction {trade_no},] with this case's button in the console. The case closes by itself when the money is back.",
-		"请在控制台中通过本事项的按钮退回多付的款项[（交易号{trade_no}）]。款项退回后，本事项会自动关闭。",
+		"请在控制台中通过本事项的按钮退回多余的付款[（交易号{trade_no}）]。款项退回后，本事项会自动关闭。",
 	},
 	AwaitRefund: {
 		"Do not refund anything: this payment is being refunded. This case closes by itself when the money is back.",
@@ -153,7 +153,7 @@ var revisedSteps = map[Action]i18n.Text{
 		"{returned} of the order's own payment has gone back to the buyer, or is on its way. If that was meant to undo the double payment, " +
 			"do not refund the extra payment[ {trade_no}] in full: the buyer would get too much. Refund it only if the buyer is owed that money too. " +
 			"Otherwise close this case.",
-		"订单本身的付款已有{returned}退回或正在退回。如果那笔退款是为了处理重复付款，请勿再全额退回多付的款项[（交易号{trade_no}）]，否则买家会多收到退款。" +
+		"订单本身的付款已有{returned}退回或正在退回。如果那笔退款是为了处理重复付款，请勿再全额退回多余的付款[（交易号{trade_no}）]，否则买家会多收到退款。" +
 			"仅在确实还应退给买家时才退款，否则请直接关闭本事项。",
 	},
 	CheckRepayment: {
@@ -184,6 +184,6 @@ var revisedSteps = map[Action]i18n.Text{
 var repayExtraOutside = i18n.Text{
 	"The extra payment[ {trade_no}] can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer. " +
 		"Unless a refund or dispute of the order's own payment has made up for the rest, pay {left} by bank transfer. Do not record that transfer on the order.\nClose this case.",
-	"多付的款项[（交易号{trade_no}）]有部分金额被拒付且申诉失败，已无法再退款。其中{gone}已退回。" +
+	"多余的付款[（交易号{trade_no}）]有部分金额被拒付且申诉失败，已无法再退款。其中{gone}已退回。" +
 		"除非订单本身付款的退款或拒付已抵消其余部分，否则请通过银行转账支付{left}。请勿在订单上登记这笔转账。\n关闭本事项。",
 }

@@ -113,7 +113,7 @@ var cases = map[string]advice{
 		},
 	},
 	"charge_stuck": {
-		i18n.Text{"Charge is stuck", "支付单无法结束"},
+		i18n.Text{"Charge is stuck", "扣款无法结束"},
 		i18n.Text{
 			"For a day, {provider} has neither reported the result of this charge[ of {amount}] nor closed it. It may belong to another account, such as a sandbox.",
 			"{provider}已有一天既未返回这笔支付[（{amount}）]的结果，也未将其关闭。它可能属于另一个账户，例如沙箱。",
@@ -402,7 +402,7 @@ var cases = map[string]advice{
 		},
 		i18n.Text{
 			"Somebody probably refunded it in {portal}. If it returns an extra payment, the order is not affected. Otherwise stop the delivery, or ask who did it and why.",
-			"可能有人在{portal}操作了退款。如果退回的是多付的款项，订单不受影响；否则请暂停发货，并向经办人确认原因。",
+			"可能有人在{portal}操作了退款。如果退回的是多余的付款，订单不受影响；否则请暂停发货，并向经办人确认原因。",
 		},
 	},
 	"missing_refund": {

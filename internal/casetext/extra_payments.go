@@ -55,7 +55,7 @@ var (
 			"rejected the refund of the extra payment[ {trade_no}] for good. Look up what is left of it in {portal}.\n" +
 			"Repay that by bank transfer only if the buyer is owed it too. Do not record that transfer on the order.\n" +
 			"Close this case.",
-		"订单本身的付款已有{returned}退回或正在退回，而{provider}已无法退回多付的款项[（交易号{trade_no}）]。" +
+		"订单本身的付款已有{returned}退回或正在退回，而{provider}已无法退回多余的付款[（交易号{trade_no}）]。" +
 			"请在{portal}查询其剩余金额。\n仅在确实还应退给买家时，才通过银行转账退还。请勿在订单上登记这笔转账。\n" +
 			"关闭本事项。",
 	}

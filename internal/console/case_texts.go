@@ -21,10 +21,10 @@ func init() {
 
 // caseTexts has the console's texts for extra payments and submitted charges, and the names of the merchant webhooks.
 var caseTexts = map[string]i18n.Text{
-	"extra_open":                  {"Refund the extra payment…", "退回多付的款项…"},
+	"extra_open":                  {"Refund the extra payment…", "退回多余的付款…"},
 	"extra_confirm_title":         {"Refund the extra payment of %s?", "确认退回多付的 %s？"},
 	"extra_confirm":               {"%s sends this payment back to the buyer. The order does not change.", "%s将把这笔款项退还给买家，订单不受影响。"},
-	"event.operator_refund_extra": {"Refund of the extra payment requested by an operator", "人工退回多付的款项"},
+	"event.operator_refund_extra": {"Refund of the extra payment requested by an operator", "人工退回多余的付款"},
 	"warn_awaited_refund": {
 		"Do not use this form for the extra payment of %s: we keep sending its refund. The form counts against the " +
 			"order's own payment, so the buyer would get both back.",
@@ -35,7 +35,7 @@ var caseTexts = map[string]i18n.Text{
 	},
 	"refund_warn_extra": {
 		"This form refunds the order's own payment, made with %s, not the extra one. To return the extra payment, follow its case instead. Doing both gives the buyer both payments back.",
-		"此表单退回的是订单本身的付款（%s），不是多付的那一笔。如需退回多付的款项，请按对应事项处理；两者都操作会把两笔款项都退给买家。",
+		"此表单退回的是订单本身的付款（%s），不是多付的那一笔。如需退回多余的付款，请按对应事项处理；两者都操作会把两笔款项都退给买家。",
 	},
 	"refund_warn_case": {
 		"The case “%s” is open on this order. Read its advice before you refund.", "该订单有待处理事项“%s”，退款前请先阅读其处理办法。",
@@ -49,9 +49,9 @@ var caseTexts = map[string]i18n.Text{
 		"买家已提交付款 %s（%s）。凭单、银行转账或银行扣款可能需要数天，请等待到账。",
 	},
 
-	"done.extra_underway": {"The extra payment is being refunded already.", "多付的款项已在退回中。"},
+	"done.extra_underway": {"The extra payment is being refunded already.", "多余的付款已在退回中。"},
 	"done.extra_resolved": {"The case is closed already. Nothing was changed.", "该事项此前已关闭，未作任何更改。"},
-	"done.extra_gone":     {"This case has no extra payment. Nothing was refunded.", "该事项没有多付的款项，未退款。"},
+	"done.extra_gone":     {"This case has no extra payment. Nothing was refunded.", "该事项没有多余的付款，未退款。"},
 	"done.extra_at_provider": {
 		"Nothing was refunded: payonce cannot refund this payment safely. Follow the case's advice.", "未退款：系统无法安全地退回该笔付款，请按事项的处理办法操作。",
 	},
@@ -79,7 +79,7 @@ var caseTexts = map[string]i18n.Text{
 	"webhook_kind.order_deliverable":    {"Order deliverable again", "订单恢复可发货"},
 
 	"webhook_kind.debit_failed":      {"Payment failed", "扣款失败"},
-	"webhook_kind.payment_not_taken": {"Extra payment", "多付的款项"},
+	"webhook_kind.payment_not_taken": {"Extra payment", "多余的付款"},
 	"webhook_kind.refund_notice":     {"Refund succeeded", "退款成功"},
 	"webhook_kind.refund_failed":     {"Refund failed", "退款失败"},
 	"webhook_kind.dispute_opened":    {"Dispute opened", "买家拒付"},

@@ -49,7 +49,7 @@ var chinese = map[Code]Translation{
 		"请为该服务器、数据库和角色设置 synchronous_commit = on（或 remote_apply）。",
 	},
 	StandbyAsynchronous: {
-		"备库为异步复制", "提交不等待该备库。切换到它会丢失尚未收到的幂等键和收款，重试将再次扣款。",
+		"备库为异步复制", "提交不等待该备库。切换到它会丢失尚未收到的幂等键和扣款，重试将再次扣款。",
 		"请将其加入 synchronous_standby_names，或永远不要提升它：见 docs/failover.md。",
 	},
 	StandbyQuorum: {
@@ -221,7 +221,7 @@ var chinese = map[Code]Translation{
 		"请按详情中给出的办法处理。",
 	},
 	ChargesOverdue: {
-		"有收款的状态查询已逾期", "这些收款的状态无人查询：已支付的订单可能显示为未支付。",
+		"有扣款的状态查询已逾期", "这些扣款的状态无人查询：已支付的订单可能显示为未支付。",
 		startReconcilerInChinese,
 	},
 	RefundsOverdue: {
@@ -245,7 +245,7 @@ var chinese = map[Code]Translation{
 		"请在订单列表中选择“应退未退”，或运行 `payonce orders list --state owed`。`payonce orders show` 会说明等待的原因。",
 	},
 	ExtraUnrefunded: {
-		"多付的款项尚未退回", "重复付款或迟到付款的退款，一小时后仍未被支付渠道受理。",
+		"多余的付款尚未退回", "重复付款或迟到付款的退款，一小时后仍未被支付渠道受理。",
 		"请检查渠道账户余额。请勿通过其他方式向买家退款：系统会持续重试。可在订单列表中选择“应退未退”，或运行 `payonce orders list --state owed`。",
 	},
 	CasesOpen: {

@@ -33,7 +33,7 @@ var (
 		"应退给买家{amount}，支付渠道尚未受理该退款。如长时间未受理，请检查渠道账户余额。" +
 			"请勿通过其他方式退款，也不要为此退回订单本身的付款：系统会持续重试，如无法完成，会生成待处理事项。",
 	}
-	doReturnExtra = i18n.Text{"The buyer is owed {amount} of an extra payment.", "多付的款项中有{amount}应退给买家。"}
+	doReturnExtra = i18n.Text{"The buyer is owed {amount} of an extra payment.", "多余的付款中有{amount}应退给买家。"}
 )
 
 // addExtraPayments adds to a summary the extra payments that have not gone back, and what is owed of them. An

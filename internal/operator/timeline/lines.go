@@ -73,9 +73,9 @@ var events = map[string]eventText{
 	"case": {i18n.Text{"This needs review: {title}.", "需要人工处理：{title}。"}, Bad},
 
 	"operator_ask":               {i18n.Text{"{actor} requested the status from {provider}.", "{actor}再次向{provider}查询。"}, Calm},
-	"operator_end_charge":        {i18n.Text{"{actor} recorded that the charge is unpaid[: {reason}].", "{actor}确认该支付单未付款[：{reason}]。"}, Calm},
+	"operator_end_charge":        {i18n.Text{"{actor} recorded that the charge is unpaid[: {reason}].", "{actor}确认买家未支付这笔扣款[：{reason}]。"}, Calm},
 	"operator_refund":            {i18n.Text{"{actor} asked for a refund[ of {amount}][: {reason}].", "{actor}发起了退款[{amount}][：{reason}]。"}, Calm},
-	"operator_refund_extra":      {i18n.Text{"{actor} asked for a refund of the extra payment of {amount}.", "{actor}发起退回多付的款项{amount}。"}, Calm},
+	"operator_refund_extra":      {i18n.Text{"{actor} asked for a refund of the extra payment of {amount}.", "{actor}发起退回多余的付款{amount}。"}, Calm},
 	"operator_record_repayment":  {i18n.Text{"{actor} recorded a repayment of {amount} outside {provider}[: {reason}].", "{actor}登记了一笔未经{provider}的线下退款{amount}[：{reason}]。"}, Good},
 	"operator_reverse_repayment": {i18n.Text{"{actor} reversed the recorded repayment of {amount}[: {reason}].", "{actor}撤销了已登记的线下退款{amount}[：{reason}]。"}, Bad},
 	"operator_release":           {i18n.Text{"{actor} recorded that no money had moved[: {reason}].", "{actor}确认未发生资金变动[：{reason}]。"}, Calm},

@@ -42,7 +42,7 @@ var (
 	isClosed    = i18n.Text{"Not paid. The order closed on {day}.", "未支付，订单已于{day}关闭。"}
 	isWaiting   = i18n.Text{"Not paid yet: the buyer still has to pay {amount} with {provider}.", "尚未支付：等待买家通过{provider}支付{amount}。"}
 	isCancelled = i18n.Text{
-		"Not paid. The order was cancelled, and its charge with {provider} is being closed.", "未支付。订单已取消，正在关闭{provider}的支付单。",
+		"Not paid. The order was cancelled, and its charge with {provider} is being closed.", "未支付。订单已取消，正在关闭{provider}的扣款。",
 	}
 	isSubmitted = i18n.Text{
 		"Not paid yet: the buyer has submitted {amount} with {provider}, and the money has yet to arrive.", "尚未到账：买家已通过{provider}提交付款{amount}，正在等待款项。",
