@@ -132,6 +132,9 @@ func (s *shop) listFilters(path string, filters openapi3.Parameters, samples map
 	return calls
 }
 
+// withoutStatus names the read of a paid order without its payment_status, which must add no buffer.
+const withoutStatus = "GET /v1/orders/{id} that is paid, by get_order"
+
 // listPaymentStatuses returns a read of a new order for each payment_status.
 func (s *shop) listPaymentStatuses() (calls []call) {
 	after := func(order string, do func(order string)) string {
@@ -173,7 +176,12 @@ func (s *shop) listPaymentStatuses() (calls []call) {
 			return read
 		}})
 	}
-	return calls
+	return append(calls, call{withoutStatus, func() func() {
+		order := s.pay()
+		read := func() { s.exec("SELECT payments.get_order('shop', $1)", order) }
+		read()
+		return read
+	}})
 }
 
 // listWrites prepares a request for each route that changes something.

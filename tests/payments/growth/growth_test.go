@@ -28,8 +28,6 @@ const (
 	fewBuffers    = 100
 	// plainPage is the most buffers for a page of 100 plainly paid orders.
 	plainPage = 500
-	// paidOrder is the most buffers for reading a plainly paid order: its row, and the way to it through one index.
-	paidOrder = 5
 	// busyPage is the most buffers for a page of 20 among 3,000 processing orders.
 	busyPage = 500
 )
@@ -102,7 +100,7 @@ func compareSizes(t *testing.T, orders int) {
 				assert.LessOrEqual(t, after, plainPage, name)
 			}
 			if strings.HasSuffix(name, " that is paid") {
-				assert.LessOrEqual(t, after, paidOrder, name)
+				assert.LessOrEqual(t, after, large[withoutStatus][i], name)
 			}
 			if strings.HasSuffix(name, " of busy") {
 				assert.LessOrEqual(t, after, busyPage, name)
