@@ -39,6 +39,7 @@ const (
 type street struct {
 	t         *testing.T
 	shop      string
+	own       shop
 	providers string // the simulator's URL
 	staff     apiclient.Client
 	simulator *pspsim.Simulator
@@ -88,7 +89,9 @@ func open(t *testing.T, adjustments ...func(*shop)) *street {
 	require.NoError(t, apikeys.Store(t.Context(), s.db, apiKey, "shop", ""))
 	all, err := providers.Configured(keys.Configure(providersAt.URL, address), nil)
 	require.NoError(t, err)
-	served, _ := servertest.New(t, db.AppURL, all, server.DefaultConfig(), slog.New(slog.DiscardHandler))
+	config := server.DefaultConfig()
+	config.AutoRefund = true // as the shop's README asks
+	served, _ := servertest.New(t, db.AppURL, all, config, slog.New(slog.DiscardHandler))
 	s.reconcile, web.Config.Handler = served.Reconciler, s.countCharges(served.API)
 	web.Start()
 	t.Cleanup(web.Close)
@@ -100,6 +103,7 @@ func open(t *testing.T, adjustments ...func(*shop)) *street {
 		adjust(&own)
 	}
 	s.providers, s.staff = providersAt.URL, servertest.NewClient(served.API, apiKey)
+	s.own = own
 	handler := own.handler()
 	opened := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/pay" {

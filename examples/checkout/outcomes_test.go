@@ -101,6 +101,34 @@ func TestOrdersThatDoNotShip(t *testing.T) {
 	}
 }
 
+func TestPageFollowsABankDebitAndAStaffDecision(t *testing.T) {
+	t.Parallel()
+	s := open(t)
+	b := s.buyer("zh")
+	b.pays("card", 1)
+	b.sees("card")
+	id := s.readLatestOrder()
+	require.NoError(t, s.simulator.Act("stripe", id, "debit"))
+	b.sees("confirming")
+	b.fitsScreens("confirming.zh")
+
+	require.Equal(t, http.StatusOK, s.staff.Post(t.Context(), "/v1/orders/"+id+"/refuse", "", "").Status)
+	require.NoError(t, s.simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "refund", Fault: "pending"}))
+	require.NoError(t, s.simulator.Act("stripe", id, "debit_succeeds"))
+	b.sees("returning")
+	require.Eventually(t, func() bool {
+		_, err := s.reconcile.Once(t.Context())
+		return err == nil && strings.Contains(s.staff.Get(t.Context(), "/v1/refunds").Body, `"pending"`)
+	}, patience, tick)
+	require.NoError(t, s.simulator.Act("stripe", id, "refund_fails"))
+	b.sees("held")
+	pgtest.RunScript(t, s.db, "SELECT payments.operator_resolve_case(case_id, 'Ann', 'repaid')"+
+		" FROM payments.cases WHERE resolved_at IS NULL")
+	b.sees("resolved")
+	b.fitsScreens("resolved.zh")
+	require.Zero(t, s.countShipments())
+}
+
 func (s *street) readLatestOrder() (id string) {
 	const latest = "SELECT id FROM shop.orders ORDER BY charged_at DESC LIMIT 1"
 	require.NoError(s.t, s.db.QueryRow(s.t.Context(), latest).Scan(&id))

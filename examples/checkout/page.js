@@ -67,8 +67,10 @@ async function follow(clicked = false) {
       } else {
         const result = { state: "new", ...payment, ...order };
         show(result, way);
-        if (["refunding", "returning", "held"].includes(result.state)) {
-          attempt.end(); // the buyer has paid, but the order's outcome is still to come
+        if (["shipped", "refunding", "returning", "held", "unknown"].includes(result.state)) {
+          attempt.end(); // the buyer has paid, but a refund or a second payment may still follow
+        } else if (result.state === "confirming") {
+          // Keep the attempt, because the buyer can go on with it if the debit fails.
         } else if (!way) {
           return;
         } else if (!["scan", "open", "card", "jsapi"].includes(result.state)) {
@@ -97,6 +99,9 @@ function show(result, way) {
   const outcomes = Array.from(main.querySelectorAll("[data-for]"));
   for (const each of outcomes) each.toggleAttribute("hidden", each.dataset.for !== result.state);
   main.classList.toggle("ended", outcomes.some((each) => each.dataset.for === result.state));
+  for (const each of main.querySelectorAll("[data-extra]")) {
+    each.toggleAttribute("hidden", each.getAttribute("data-extra") !== result.extra);
+  }
   main.querySelector("#order").textContent = result.order ?? "";
   main.querySelector("#duplicates").textContent = result.duplicates ?? "";
   takeCard(result.secret);

@@ -28,6 +28,8 @@ type told struct {
 	//  - refunding, refunded: the order was paid but is sold out, and its refund is unfinished or finished.
 	//  - returning, returned: the same for an order that staff refunded or refused, or that was paid after its end.
 	//  - held: the order is under review. It was paid, and has neither shipped nor a refund under way.
+	//  - confirming, resolved: as in payonce's payment_status.
+	//  - unknown: the order has not shipped, and payonce does not say what has become of its money.
 	//  - closed, unavailable: nothing was paid, and the order has ended or there is no stock for a new one.
 	//  - failed: this payment attempt has failed, and the buyer may start another.
 	//  - browser: ask the buyer to leave WeChat's built-in browser.
@@ -35,6 +37,8 @@ type told struct {
 	State string `json:"state,omitempty"`
 	// Order is the order's ID, once the order is paid.
 	Order string `json:"order,omitempty"`
+	// Extra is owed or refunded if the buyer of a shipped order has paid more than once.
+	Extra string `json:"extra,omitempty"`
 	// Charge is payonce's ID of the payment attempt. Link is where the buyer pays, and Code is that link as a QR code.
 	Charge string `json:"charge,omitempty"`
 	Link   string `json:"link,omitempty"`

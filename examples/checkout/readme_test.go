@@ -46,5 +46,43 @@ func TestReadmeSteps(t *testing.T) {
 		b.picture("../../docs/images/shipped." + language + ".png")
 		require.Equal(t, 1, b.countShipments())
 		require.Equal(t, []string{"alipay charge"}, b.charged())
+
+		requireNamed(b, ".again button")
+		b.do(chromedp.Click(chromedp.CSS(".again button")))
+		b.sees("new")
+		b.pays("alipay", 1)
+		alipayCode := b.code()
+		alipay := b.tabTo(alipayCode)
+		b.pays("wechat", 1)
+		require.Eventually(t, func() bool { return b.code() != alipayCode }, patience, tick)
+		for _, wallet := range []*buyer{alipay, b.tabTo(b.code())} {
+			wallet.scansAndConfirms()
+		}
+		b.sees("shipped")
+		// This shop gets no webhooks, so it reads the events.
+		require.Eventually(t, func() bool {
+			return b.own.replayEvents(t.Context()) == nil && eval[bool](b, `!document.querySelector("[data-extra]").hidden`)
+		}, patience, tick)
+		require.Eventually(t, func() bool {
+			_, err := b.reconcile.Once(t.Context())
+			return err == nil && strings.Contains(b.staff.Get(t.Context(), "/v1/refunds").Body, `"succeeded"`)
+		}, patience, tick)
+		b.do(chromedp.WaitVisible(chromedp.CSS("[data-extra=refunded]"))) // without a reload
+		text := eval[string](b, `document.querySelector("[data-extra=refunded]").innerText`)
+		quoted := map[string]string{"en": "We have refunded the extra payment", "zh": "多付的款项已退回"}[language]
+		require.Contains(t, text, quoted)
+		require.Contains(t, string(page), quoted)
+		b.fitsScreens("extra." + language)
+		require.Equal(t, 2, b.countShipments())
+		require.Equal(t, []string{"alipay charge", "alipay charge", "wechat charge", "wechat refund"}, b.charged())
 	}
+}
+
+// scansAndConfirms pays on a simulated wallet's page. Only Alipay's has a button for the scan.
+func (b *buyer) scansAndConfirms() {
+	b.t.Helper()
+	if eval[bool](b, `!!document.querySelector("button[value=scan]")`) {
+		b.do(chromedp.Click(chromedp.CSS("button[value=scan]")))
+	}
+	b.do(chromedp.Click(chromedp.CSS("button[value=pay]")), chromedp.WaitVisible(chromedp.CSS("#state[data-state=paid]")))
 }

@@ -21,7 +21,9 @@ ALTER TABLE shop.orders
     -- When the buyer last began a payment.
     ADD COLUMN IF NOT EXISTS charged_at timestamptz NOT NULL DEFAULT now(),
     -- How many payment requests payonce has recognized as repeats.
-    ADD COLUMN IF NOT EXISTS duplicates int NOT NULL DEFAULT 0;
+    ADD COLUMN IF NOT EXISTS duplicates int NOT NULL DEFAULT 0,
+    -- payonce's IDs of the payments that the order could not take, such as a second one.
+    ADD COLUMN IF NOT EXISTS extras text[] NOT NULL DEFAULT '{}';
 
 -- The warehouse works from this table.
 CREATE TABLE IF NOT EXISTS shop.shipments (

@@ -3,19 +3,15 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
+	"log"
 	"net/http"
 	"net/url"
 	"slices"
 	"time"
 )
 
-const (
-	// patienceOnceDecided is how long the page of a sold-out order waits for news of its refund.
-	patienceOnceDecided = 10 * time.Second
-	// refundStart is how soon payonce begins a refused order's refund, unless something is in the way.
-	refundStart = time.Minute
-)
+// patienceOnceDecided is how long the page of a shipped or sold-out order waits for news of a refund.
+const patienceOnceDecided = 10 * time.Second
 
 // look syncs the visitor's order, and reports how far the order, or the charge that the page is showing, has come.
 // Once the shop has decided the order, look responds even if payonce does not.
@@ -27,7 +23,7 @@ func (s shop) look(r *http.Request) (told, error) {
 	ctx := r.Context()
 	own, err := s.store.readOffer(ctx, id)
 	if err != nil || own.State == shipped {
-		return told{State: "shipped", Order: id, Duplicates: own.Duplicates}, err
+		return told{State: "shipped", Order: id, Duplicates: own.Duplicates, Extra: s.describeExtras(ctx, id, own)}, err
 	}
 	if own.State == soldOut {
 		var cancel context.CancelFunc
@@ -37,7 +33,7 @@ func (s shop) look(r *http.Request) (told, error) {
 	var state string
 	order, payonceErr := s.sync(ctx, id)
 	if payonceErr == nil || errors.Is(payonceErr, errUnknownOrder) {
-		state, payonceErr = s.tracePayment(ctx, id, order)
+		state, payonceErr = describePayment(order), nil
 	}
 	if own, err = s.store.readOffer(r.Context(), id); err != nil {
 		return told{}, err
@@ -48,13 +44,13 @@ func (s shop) look(r *http.Request) (told, error) {
 		result.State = "shipped"
 	case own.State == soldOut && state == "returned":
 		result.State = "refunded"
-	case own.State == soldOut && state != "held":
+	case own.State == soldOut && (state == "returning" || state == ""):
 		result.State = "refunding"
 	case payonceErr != nil:
 		return told{}, payonceErr
+	case state == "closed":
+		result.Order = ""
 	case state != "":
-	case order.Status == "closed":
-		result.State, result.Order = "closed", ""
 	case own.State == "" && own.Stock == 0:
 		result.State, result.Order = "unavailable", ""
 	case shown != "" && shown != order.OpenCharge:
@@ -65,66 +61,49 @@ func (s shop) look(r *http.Request) (told, error) {
 	return result, nil
 }
 
-// tracePayment says where the buyer's money is if the order does not ship: returned, returning or held. It returns ""
-// if nothing was paid. It adds up the charges and refunds, because the order does not show a payment after its end.
-func (s shop) tracePayment(ctx context.Context, orderID string, order payment) (string, error) {
-	if order.PaidCharge == "" && order.Status != "closed" && order.CancelledAt.IsZero() {
-		return "", nil
+// describePayment returns the page's state for an order that has not shipped, or "" if the buyer may pay it.
+func describePayment(order payment) string {
+	switch order.PaymentStatus {
+	case "unpaid":
+		return ""
+	case "closed", "confirming", "resolved":
+		return order.PaymentStatus
+	case "refunding":
+		return "returning"
+	case "refunded":
+		return "returned"
+	case "": // payonce has no such order yet, or its database awaits `payonce migrate`
+		if slices.Contains([]string{"", "pending", "processing"}, order.Status) && order.CancelledAt.IsZero() {
+			return ""
+		}
+		return "unknown"
 	}
-	charges, err := s.addUp(ctx, "charges", orderID)
-	if err != nil || charges.succeeded == 0 {
-		return "", err
-	}
-	disputes, err := s.addUp(ctx, "disputes", orderID)
-	if err != nil {
-		return "", err
-	}
-	if order.Reason == "returned" { // No dispute is open, and the order's sum also has those from statements.
-		disputes.lost = max(disputes.lost, order.Disputed)
-	}
-	refunds, err := s.addUp(ctx, "refunds", orderID)
-	refunds.succeeded += disputes.lost // The buyer's bank took that back.
-	isRefundDue := order.Disputed == 0 && refunds.failed == 0 && time.Since(order.RefusedAt) < refundStart
-	switch {
-	case err != nil:
-		return "", err
-	case refunds.succeeded >= charges.succeeded:
-		return "returned", nil
-	case refunds.succeeded+refunds.unfinished >= charges.succeeded, isRefundDue:
-		return "returning", nil
-	}
-	return "held", nil
+	return "held" // under_review, or a value of a later version
 }
 
-// sums holds the amounts of an order's charges, refunds or disputes, by result.
-type sums struct{ succeeded, unfinished, failed, lost int64 }
-
-// addUp adds up an order's charges, refunds or disputes, of which it reads the newest 100.
-func (s shop) addUp(ctx context.Context, list, orderID string) (sums, error) {
-	type movement struct {
+// describeExtras says what has become of a shipped order's extra payments: "" if it has none, and otherwise owed or
+// refunded. payment_status does not show them, because it is paid whenever the order is deliverable.
+func (s shop) describeExtras(ctx context.Context, orderID string, own offer) string {
+	if len(own.Extras) == 0 {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, patienceOnceDecided)
+	defer cancel()
+	type refund struct {
+		Charge string `json:"charge_id"`
 		Status string `json:"status"`
 		Amount int64  `json:"amount"`
 	}
 	var page struct {
-		Charges  []movement `json:"charges"`
-		Refunds  []movement `json:"refunds"`
-		Disputes []movement `json:"disputes"`
+		Refunds []refund `json:"refunds"`
 	}
-	if err := s.payonce.get(ctx, "/v1/"+list+"?order_id="+url.QueryEscape(orderID), &page); err != nil {
-		return sums{}, fmt.Errorf("list the %s of order %q: %w", list, orderID, err)
+	if err := s.payonce.get(ctx, "/v1/refunds?order_id="+url.QueryEscape(orderID), &page); err != nil {
+		log.Printf("list the refunds of order %q: %v", orderID, err)
 	}
-	var total sums
-	for _, m := range slices.Concat(page.Charges, page.Refunds, page.Disputes) {
-		switch m.Status {
-		case "succeeded":
-			total.succeeded += m.Amount
-		case "failed":
-			total.failed += m.Amount
-		case "lost":
-			total.lost += m.Amount
-		default:
-			total.unfinished += m.Amount
+	for _, charge := range own.Extras {
+		if !slices.Contains(page.Refunds, refund{charge, "succeeded", own.Amount}) {
+			return "owed"
 		}
 	}
-	return total, nil
+	return "refunded"
 }

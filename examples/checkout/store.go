@@ -55,13 +55,16 @@ type offer struct {
 	State string
 	// Duplicates is the number of the order's payment requests that payonce has recognized as repeats.
 	Duplicates int
+	// Extras are payonce's IDs of the payments that the order could not take.
+	Extras []string
 }
 
 func (s store) readOffer(ctx context.Context, orderID string) (found offer, err error) {
 	err = s.db.QueryRow(ctx, `
-		SELECT coalesce(o.amount, p.price), p.stock, coalesce(o.state, ''), coalesce(o.duplicates, 0)
+		SELECT coalesce(o.amount, p.price), p.stock, coalesce(o.state, ''), coalesce(o.duplicates, 0), o.extras
 		  FROM shop.products AS p LEFT JOIN shop.orders AS o ON o.id = $1
-		 WHERE p.sku = $2`, orderID, sku).Scan(&found.Amount, &found.Stock, &found.State, &found.Duplicates)
+		 WHERE p.sku = $2`, orderID, sku).
+		Scan(&found.Amount, &found.Stock, &found.State, &found.Duplicates, &found.Extras)
 	if err != nil {
 		return offer{}, fmt.Errorf("read order %q: %w", orderID, err)
 	}
@@ -85,6 +88,14 @@ func (s store) countDuplicate(ctx context.Context, orderID string) error {
 	_, err := s.db.Exec(ctx, "UPDATE shop.orders SET duplicates = duplicates + 1 WHERE id = $1", orderID)
 	if err != nil {
 		return fmt.Errorf("count a duplicate of order %q: %w", orderID, err)
+	}
+	return nil
+}
+
+func (s store) noteExtra(ctx context.Context, orderID, chargeID string) error {
+	const note = "UPDATE shop.orders SET extras = array_append(extras, $2) WHERE id = $1 AND $2 <> ALL (extras)"
+	if _, err := s.db.Exec(ctx, note, orderID, chargeID); err != nil {
+		return fmt.Errorf("note an extra payment of order %q: %w", orderID, err)
 	}
 	return nil
 }

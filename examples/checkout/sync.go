@@ -15,14 +15,11 @@ import (
 
 // payment is an order as payonce reports it.
 type payment struct {
-	Status      string    `json:"status"`
-	OpenCharge  string    `json:"open_charge_id"`
-	PaidCharge  string    `json:"paid_charge_id"`
-	Deliverable *bool     `json:"deliverable"`
-	Reason      string    `json:"undeliverable_reason"`
-	Disputed    int64     `json:"disputed"`
-	CancelledAt time.Time `json:"cancelled_at"`
-	RefusedAt   time.Time `json:"refused_at"`
+	Status        string    `json:"status"`
+	OpenCharge    string    `json:"open_charge_id"`
+	Deliverable   *bool     `json:"deliverable"`
+	PaymentStatus string    `json:"payment_status"`
+	CancelledAt   time.Time `json:"cancelled_at"`
 }
 
 // sync ships a deliverable order, or refuses it if it is sold out. payonce then refunds it. sync is safe to call at
@@ -60,6 +57,8 @@ type event struct {
 	Payload   struct {
 		// Since is the start of the period whose changes payonce may have lost. Only recovery_started has it.
 		Since time.Time `json:"since"`
+		// ChargeID is the extra payment that payment_not_taken reports.
+		ChargeID string `json:"charge_id"`
 	} `json:"payload"`
 }
 
@@ -90,6 +89,11 @@ func (s shop) handleEvent(ctx context.Context, e event) error {
 	}
 	if e.OrderID == "" || strings.HasPrefix(e.OrderID, "payonceverify") { // a test order of `payonce verify`
 		return nil
+	}
+	if e.Kind == "payment_not_taken" {
+		if err := s.store.noteExtra(ctx, e.OrderID, e.Payload.ChargeID); err != nil {
+			return err
+		}
 	}
 	// A paid order that the shop does not know is never refused, because it may have been shipped. If its ID is one of
 	// ours, the row was lost. The event then keeps failing, which raises payonce's alert for undelivered webhooks.
