@@ -111,7 +111,7 @@ func (b *buyer) readState() string {
 	var page struct{ State string }
 	require.NoError(b.t, json.Unmarshal([]byte(got.Body), &page))
 	inTutorial := map[string]string{
-		"": "waiting", "returning": "refunding", "returned": "refunded", "held": "under_review",
+		"": "waiting", "unpaid": "waiting", "returning": "refunding", "returned": "refunded", "held": "under_review",
 	}
 	return cmp.Or(inTutorial[page.State], page.State)
 }

@@ -4,6 +4,7 @@ package shops
 
 import (
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 
@@ -69,6 +70,10 @@ func (w *world) payInTwoTabs(t *testing.T) {
 		})
 		requireTally(want, b)
 		require.Equal(t, 1, w.readStock())
+		if _, tellsOfExtras := w.program.(checkout); tellsOfExtras {
+			page := w.program.look(b).Body
+			require.Equal(t, want.refunds > 0, strings.Contains(page, `"extra":"refunded"`), page)
+		}
 	}
 }
 

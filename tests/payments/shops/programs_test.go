@@ -152,7 +152,7 @@ func (checkout) look(b *buyer) apiclient.Response { return b.browser.Get(b.t.Con
 // The pay route, sync and the webhook are what a reader has to understand and copy.
 func TestTutorialsPaymentCodeIsShort(t *testing.T) {
 	t.Parallel()
-	code := regexp.MustCompile(`(?s)@app\.post.*def sync.*"/webhook".*\n\n@app\.get`).
+	code := regexp.MustCompile(`(?s)@app\.post.*def sync.*"/webhook".*?\n\n@app\.get`).
 		FindString(readTutorialFiles(t, "tutorial-api.md")["shop.py"])
 	require.NotEmpty(t, code)
 	lines := regexp.MustCompile(`(?m)^.+\n`).FindAllString(code, -1)

@@ -21,6 +21,8 @@ func TestTheBuyersPageTellsTheTruth(t *testing.T) {
 		w.run("disputed", w.showDisputes)
 		w.run("disputed and refused", w.showDisputeOfARefusedOrder)
 		w.run("the refund comes back", w.showFailedRefund)
+		w.run("a bank debit", w.showBankDebit)
+		w.run("a new value, or none", w.showOtherVersions)
 		w.run("payonce is down", w.showWithoutPayonce)
 	})
 }
@@ -116,6 +118,39 @@ func (w *world) showFailedRefund(t *testing.T) {
 	b.awaitInOrder(`"status":"paid"`)
 	requireState("under_review", b)
 	w.settle()
+}
+
+func (w *world) showBankDebit(t *testing.T) {
+	b := w.newBuyer("stripe")
+	b.offer = b.click("stripe", "key")
+	require.NoError(t, w.simulator.Act("stripe", b.readOrderID(), "debit"))
+	b.awaitInOrder(`"confirming"`)
+	requireState("confirming", b)
+	w.setStock(1)
+	require.NoError(t, w.simulator.Act("stripe", b.readOrderID(), "debit_succeeds"))
+	b.awaitInOrder(`"paid_charge_id"`)
+	w.settle()
+	requireState("shipped", b)
+}
+
+// Without payment_status, a closed order may have a late payment, and a refund may be done or may have failed.
+func (w *world) showOtherVersions(t *testing.T) {
+	b := w.newPaidBuyer("alipay")
+	w.setStock(0)
+	w.settle()
+	for _, status := range []string{"paid", "refunded", "closed"} {
+		w.gate.fake("read", http.StatusOK, `{"status":"`+status+`","deliverable":false}`)
+		requireState("unknown", b)
+	}
+	w.gate.fake("read", http.StatusOK, `{"status":"paid","deliverable":false,"payment_status":"brand_new"}`)
+	if _, isTutorial := w.program.(tutorial); isTutorial {
+		page := b.browser.Get(t.Context(), b.path+"/page").Body
+		require.Contains(t, page, "If you have paid, do not pay again.")
+		require.NotContains(t, page, "<button")
+	} else {
+		requireState("under_review", b)
+	}
+	w.gate.open()
 }
 
 func (w *world) showWithoutPayonce(t *testing.T) {
