@@ -117,8 +117,8 @@ func TestServersKeepNoConnectionThatTakesNoWrites(t *testing.T) {
 	require.NoError(t, claim("after"))
 }
 
-// docs/reference/metrics.md shows a shell command that hashes an idempotency key. Its output must equal the hash that the
-// server logs for that key.
+// docs/reference/metrics.md shows a shell command that hashes an idempotency key. Its output must equal the hash that
+// the server logs for that key.
 func TestLogIsFoundByKeyHash(t *testing.T) {
 	t.Parallel()
 	manual, err := os.ReadFile("../../docs/reference/metrics.md")

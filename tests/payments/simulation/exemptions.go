@@ -50,7 +50,7 @@ func (w *world) hasLostCommits(o *order) bool {
 }
 
 // hasUnmarkedCollision reports whether another installation uses the order's Alipay reference, and Alipay's status
-// queries omit the mark. Nothing then shows whose trade it is. docs/orders.md states this limit.
+// queries omit the mark. Nothing then shows whose trade it is. docs/reference/orders.md states this limit.
 func (w *world) hasUnmarkedCollision(o *order) bool {
 	return w.walletRules.OmitPassback && w.sharesAlipayReference(o)
 }

@@ -61,7 +61,7 @@ func listMethods(provider string, from []method) []method {
 }
 
 // inFlightWindow is how long a request without a definite response may still take effect. The values come from
-// docs/orders.md and not from the adapters, so that an adapter with too short a window is caught.
+// docs/reference/orders.md and not from the adapters, so that an adapter with too short a window is caught.
 func inFlightWindow(provider, op string) time.Duration {
 	if provider == stripe && op == opRefund {
 		return day
