@@ -50,13 +50,15 @@ func (t *trial) isCapacity() bool {
 // findCapacity returns the highest rate that a trial sustained, and that trial. With --capacity, it tries only that
 // rate, and returns it whatever the result.
 func findCapacity(ctx context.Context, s *suite.Suite, c checkout) (rate float64, held *trial, err error) {
+	plan := trialPlan{install: installCurrent, checkout: c, rate: s.Capacity, seconds: heldSeconds}
 	if s.Capacity > 0 {
-		held, err = runTrial(ctx, s, installCurrent, c, s.Capacity, heldSeconds)
+		held, err = plan.run(ctx, s)
 		return s.Capacity, held, err
 	}
 	trials := map[float64]*trial{}
 	rate, err = searchCapacity(func(rate float64) (_ bool, err error) {
-		trials[rate], err = runTrial(ctx, s, installCurrent, c, rate, heldSeconds)
+		plan.rate, plan.mayGiveUp = rate, true
+		trials[rate], err = plan.run(ctx, s)
 		return err == nil && trials[rate].isSustained(), err
 	})
 	return rate, trials[rate], err

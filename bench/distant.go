@@ -41,6 +41,9 @@ func measureDistant(ctx context.Context, s *suite.Suite) error {
 	if err != nil {
 		return err
 	}
+	if err := errors.Join(stage.db.Grant(ctx, "guard"), stage.db.Exec(ctx, s.Postgres.Then)); err != nil {
+		return err
+	}
 	wire, err := startCalibratedWire(ctx, stage.db)
 	if err != nil {
 		return err

@@ -27,28 +27,23 @@ func measurePeak(ctx context.Context, s *suite.Suite) (err error) {
 			return err
 		}
 	}
-	type variant struct {
-		column   string
-		install  installer
-		checkout checkout
-	}
-	withoutItems := stripeElement
-	withoutItems.omitsItems = true
-	versions := []variant{
-		{columnGuard, installCurrent, stripeElement}, {columnRelease, installReleaseWithKey, stripeElement},
-	}
-	plan := slices.Clone(versions)
+	columns := []string{columnGuard, columnRelease}
+	order := slices.Clone(columns)
 	for round := 1; round < peakRounds && !s.Quick; round++ {
-		slices.Reverse(versions) // in case the machine gradually gets faster or slower
-		plan = append(plan, versions...)
+		slices.Reverse(columns) // in case the machine gradually gets faster or slower
+		order = append(order, columns...)
 	}
 	trials := map[string][]*trial{}
-	for _, v := range append(plan, variant{columnNoItems, installCurrent, withoutItems}) {
-		t, err := runTrial(ctx, s, v.install, v.checkout, overload*capacity, peakSeconds)
-		if err != nil {
-			return fmt.Errorf("%s: %w", v.column, err)
+	for _, column := range append(order, columnNoItems) {
+		plan := trialPlan{install: installCurrent, checkout: stripeElement, rate: overload * capacity, seconds: peakSeconds}
+		if plan.checkout.omitsItems = column == columnNoItems; column == columnRelease {
+			plan.install = installReleaseWithKey
 		}
-		trials[v.column] = append(trials[v.column], t)
+		t, err := plan.run(ctx, s)
+		if err != nil {
+			return fmt.Errorf("%s: %w", column, err)
+		}
+		trials[column] = append(trials[column], t)
 	}
 	for _, column := range []string{columnGuard, columnRelease, columnNoItems} {
 		recordTrials(s, "peak", column, trials[column]...)

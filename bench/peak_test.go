@@ -48,6 +48,8 @@ func TestACapacityHasKeptItsLimitsForTwentySeconds(t *testing.T) {
 	require.False(t, makeTrial(19*time.Second, quick, 0).isCapacity(), "too short")
 	require.False(t, makeTrial(20*time.Second, quick, 11).isCapacity(), "too many rejected")
 	require.False(t, makeTrial(20*time.Second, slow, 0).isCapacity(), "a queue is growing")
+	require.False(t, makeTrial(time.Second, quick, 20).isHopeless(2000), "the remaining buyers can make up for it")
+	require.True(t, makeTrial(time.Second, quick, 21).isHopeless(2000))
 }
 
 func TestCPUTimeIsDividedByTheServedBuyers(t *testing.T) {

@@ -17,6 +17,9 @@ import (
 // drainTimeout is how long a trial waits for outstanding merchant webhooks before it fails.
 const drainTimeout = 5 * time.Minute
 
+// medianLimit is the most milliseconds that the median buyer may wait at capacity: twice the provider's latency.
+const medianLimit = float64(2 * providerLatency / time.Millisecond)
+
 // event is a step in the life of an order.
 type event int
 
@@ -43,7 +46,8 @@ type trial struct {
 	late   time.Time
 	memory int
 	// wal is the number of bytes that all of the trial's buyers caused.
-	wal int64
+	wal        int64
+	hasGivenUp bool
 }
 
 type snapshot struct {
@@ -87,26 +91,39 @@ func (t *trial) percent(e event) float64 {
 }
 
 // isSustained reports whether the server kept up with the trial's rate: at least 99 % of the buyers were served, and
-// the median charge took at most twice the provider's latency. A growing queue shows first in the late buyers' median.
+// the median charge was within medianLimit. A growing queue shows first in the late buyers' median.
 func (t *trial) isSustained() bool {
 	median := max(t.latencies[charged].Millis(50), t.latencies[chargedLate].Millis(50))
-	return t.percent(rejected)+t.percent(failed) <= 1 && median <= float64(2*providerLatency.Milliseconds())
+	return !t.hasGivenUp && t.percent(rejected)+t.percent(failed) <= 1 && median <= medianLimit
 }
 
-// runTrial measures one rate on a new database and server, so that no earlier trial leaves work behind.
-func runTrial(
-	ctx context.Context, s *suite.Suite, install installer, c checkout, rate, seconds float64,
-) (t *trial, err error) {
-	err = withSale(ctx, s, install, c, func(w *sale) (err error) {
-		t, err = w.sendBuyers(ctx, s, rate, seconds)
+// isHopeless reports whether a trial with that many buyers in all is far past its limits.
+func (t *trial) isHopeless(buyers int) bool {
+	lost := t.counts[rejected].Load() + t.counts[failed].Load()
+	return 100*lost > int64(buyers) || t.latencies[charged].Millis(50) > 2*medianLimit
+}
+
+// trialPlan describes a trial.
+type trialPlan struct {
+	install       installer
+	checkout      checkout
+	rate, seconds float64
+	// mayGiveUp ends the trial once it is hopeless, which a search needs no figures of.
+	mayGiveUp bool
+}
+
+// run measures the plan on a new database and server, so that no earlier trial leaves work behind.
+func (p trialPlan) run(ctx context.Context, s *suite.Suite) (t *trial, err error) {
+	err = withSale(ctx, s, p.install, p.checkout, func(w *sale) (err error) {
+		t, err = w.sendBuyers(ctx, s, p)
 		return err
 	})
 	return t, err
 }
 
 // sendBuyers sends buyers at a fixed rate, however slowly the server responds, and then waits for their webhooks.
-func (w *sale) sendBuyers(ctx context.Context, s *suite.Suite, rate, seconds float64) (*trial, error) {
-	warmUp, window := 3*time.Second, s.Seconds(seconds) // the slowest buyer pays after 2.5 seconds
+func (w *sale) sendBuyers(ctx context.Context, s *suite.Suite, p trialPlan) (*trial, error) {
+	warmUp, window := 3*time.Second, s.Seconds(p.seconds) // the slowest buyer pays after 2.5 seconds
 	if s.Quick {
 		warmUp = 0
 	}
@@ -117,17 +134,24 @@ func (w *sale) sendBuyers(ctx context.Context, s *suite.Suite, rate, seconds flo
 	t, start := newTrial(), time.Now()
 	t.late = start.Add(warmUp + window*3/4)
 	buyers, buying := errgroup.WithContext(ctx)
+	givenUp := make(chan struct{})
 	buyers.Go(func() error {
 		time.Sleep(warmUp)
 		t.first = t.takeSnapshot(s.Postgres.Work())
-		time.Sleep(window)
+		select {
+		case <-time.After(window):
+		case <-givenUp:
+		}
 		t.last, t.memory = t.takeSnapshot(s.Postgres.Work()), s.Postgres.ServerMemory()
 		return nil
 	})
 	// Buyers keep arriving for a moment after the measurement ends, so that the final snapshot (t.last) is taken under
 	// load.
-	for number, offset := range load.Arrivals(rate, warmUp+window+warmUp/10, 0) {
-		if buying.Err() != nil {
+	arrivals := load.Arrivals(p.rate, warmUp+window+warmUp/10, 0)
+	for number, offset := range arrivals {
+		t.hasGivenUp = p.mayGiveUp && offset > warmUp && number%50 == 0 && t.isHopeless(len(arrivals))
+		if t.hasGivenUp || buying.Err() != nil {
+			close(givenUp)
 			break
 		}
 		time.Sleep(time.Until(start.Add(offset)))
@@ -142,8 +166,9 @@ func (w *sale) sendBuyers(ctx context.Context, s *suite.Suite, rate, seconds flo
 	if t.wal, err = queryNumber(ctx, w.db, walPosition+" - $1", walBefore); err != nil {
 		return nil, err
 	}
-	s.Step("%.0f orders/s: %.0f charged/s (p50 %.0f ms), %.0f paid/s, %.0f confirmed/s, %.1f %% rejected, %.1f %% failed", rate,
-		t.perSecond(charged), t.latencies[charged].Millis(50), t.perSecond(paid), t.perSecond(confirmed), t.percent(rejected), t.percent(failed))
+	s.Step("%.0f orders/s: %.0f charged/s (p50 %.0f ms), %.0f paid/s, %.0f confirmed/s, %.1f %% rejected, %.1f %% failed",
+		p.rate, t.perSecond(charged), t.latencies[charged].Millis(50), t.perSecond(paid), t.perSecond(confirmed),
+		t.percent(rejected), t.percent(failed))
 	return t, nil
 }
 

@@ -255,7 +255,7 @@ func (d *DB) Grant(ctx context.Context, schema string) error {
 	return d.Exec(ctx, "GRANT USAGE ON SCHEMA "+name+" TO payonce_app; "+
 		"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA "+name+" TO payonce_app; "+
 		"GRANT USAGE ON ALL SEQUENCES IN SCHEMA "+name+" TO payonce_app; "+
-		"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA "+name+" TO payonce_app")
+		"GRANT EXECUTE ON ALL ROUTINES IN SCHEMA "+name+" TO payonce_app")
 }
 
 // At returns the same database, reached through another address, such as a proxy's.
