@@ -16,7 +16,7 @@ import (
 // comparedVersion is the version of comparedRelease.
 const comparedVersion = "0.10.0"
 
-var comparedRelease = upgrade.Release{Commit: "7fd44f9ee7a9acab84a90947930065aad58caf77"}
+var comparedRelease = upgrade.Releases[9]
 
 // textbookAppTable is the table of bench/apps/python/textbook.py.
 const textbookAppTable = `CREATE TABLE textbook_keys (
