@@ -40,7 +40,7 @@ func experiments() []experiment {
 		{"frameworks", "latency that the packages and other libraries add in six apps", measureFrameworks, comparedVersion},
 		{"distant", "payonce and the textbook guard with a database further away; counts round trips", measureDistant, ""},
 		{"servers", "requests per second of serve and proxy", measureServers, ""},
-		{"peers", "the textbook's SQL, Redis, DBOS and River", measurePeers, ""},
+		{"peers", "the textbook's SQL, Redis and DBOS", measurePeers, ""},
 		{"capacity", "the highest rate of buyers that a flash sale with Stripe sustains", measureCapacity, ""},
 		{"peak", "that sale in overload: beside the last release, and without stock", measurePeak, comparedVersion},
 		{"alipay", "the capacity and the costs of a flash sale with Alipay's QR codes", measureAlipay, ""},

@@ -1,4 +1,4 @@
-// Command peers compares the guard with other ways to prevent duplicate payments: textbook SQL, Redis, DBOS and River.
+// Command peers compares the guard with other ways to prevent duplicate payments: textbook SQL, Redis and DBOS.
 // It is a separate module, so that payonce does not depend on them.
 package main
 
@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -81,7 +80,7 @@ func run(ctx context.Context, scale float64, quick bool, dataDir, out string) er
 func openPeers(ctx context.Context, l *benchdb.Server) ([]*peer, error) {
 	var peers []*peer
 	for _, open := range []func(context.Context, *benchdb.Server) (*peer, error){
-		openGuard, openUnbatchedGuard, openTextbook, openRedisAlways, openRedisEverySecond, openDBOS, openRiver,
+		openGuard, openUnbatchedGuard, openTextbook, openRedisAlways, openRedisEverySecond, openDBOS,
 	} {
 		p, err := open(ctx, l)
 		if err != nil {
@@ -93,13 +92,15 @@ func openPeers(ctx context.Context, l *benchdb.Server) ([]*peer, error) {
 }
 
 func measure(ctx context.Context, s *suite.Suite, peers []*peer) error {
-	var fresh, replays []*load.Op
+	var fresh []*load.Op
 	for _, p := range peers {
-		fresh = append(fresh, operation(p.name, p.fresh))
-		replays = append(replays, operation(p.name+", again", p.replay))
+		if err := p.replay(ctx); err != nil { // A peer that does not replay would look fast.
+			return fmt.Errorf("%s: %w", p.name, err)
+		}
+		fresh = append(fresh, load.NewOp(p.name, func(ctx context.Context, _ int, _ int64) error { return p.fresh(ctx) }))
 	}
 	condition := report.Condition{Experiment: "peers", Clients: 1}
-	if err := s.Compare(ctx, condition, s.Seconds(0.1), 7, slices.Concat(fresh, replays)...); err != nil || s.Quick {
+	if err := s.Compare(ctx, condition, s.Seconds(0.1), 7, fresh...); err != nil || s.Quick {
 		return err
 	}
 	condition.Clients = manyClients
@@ -111,8 +112,4 @@ func measure(ctx context.Context, s *suite.Suite, peers []*peer) error {
 	}
 	s.RecordRatio(condition, guardops.UnbatchedName, textbook.Name, report.PerSecond)
 	return nil
-}
-
-func operation(name string, do func(context.Context) error) *load.Op {
-	return load.NewOp(name, func(ctx context.Context, _ int, _ int64) error { return do(ctx) })
 }
