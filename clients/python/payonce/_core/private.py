@@ -121,7 +121,7 @@ def get_session_connections(session: Any) -> dict[Any, Any]:
     session commits that transaction, and whether the session closes the connection.
     """
     root = session.get_transaction()
-    return root._connections if root else {}
+    return (root and root._connections) or {}  # SQLAlchemy 1.4 sets it to None when another thread closes the session
 
 
 def is_flushing(session: Any) -> bool:
@@ -154,7 +154,7 @@ def watch_driver_access(connection_class: Any, note: Callable[[Any, Access], Non
         else:
             if (name := caller.f_code.co_name) in _ENDS:
                 note(connection, _ENDS[name])
-            elif name != "_begin_impl" and not caller.f_globals.get("__name__", "").startswith(_OWN_CALLERS):
+            elif name != "_begin_impl" and not str(caller.f_globals.get("__name__")).startswith(_OWN_CALLERS):
                 note(connection, "application")
         return get_plain(connection)
 
@@ -165,11 +165,11 @@ def watch_driver_access(connection_class: Any, note: Callable[[Any, Access], Non
 def watch_close(session_class: Any, note: Callable[[Any], None]) -> None:
     """Calls note before a SQLAlchemy session is closed. Its events come after it has dropped unflushed changes."""
 
-    def wrap(close_plain: Callable[[Any], None]) -> Callable[[Any], None]:
+    def wrap(close_plain: Callable[..., Any]) -> Callable[..., Any]:
         @wraps(close_plain)
-        def close(session: Any) -> None:
-            note(session)
-            close_plain(session)
+        def close(self: Any, *args: Any, **kwargs: Any) -> Any:  # another library's wrapper may take arguments
+            note(self)
+            return close_plain(self, *args, **kwargs)
 
         return close
 

@@ -178,7 +178,7 @@ class SessionTransaction(Transaction, Watcher):
             self._record_claim(connection)
         self._is_connected = True
 
-    def note_statement(self, connection: Any, statement: str) -> None:
+    def note_statement(self, connection: Any, statement: object) -> None:
         self._is_used |= not self._has_left
         self._has_late_statement = True
         self._is_first_write = not self._first_write and "write" in list_effects(statement)
@@ -206,9 +206,11 @@ class SessionTransaction(Transaction, Watcher):
     def note_undoing(self, session: Any) -> None:
         """Notices middleware that closes or rolls back the session under a running handler, as a timeout does."""
         if self._claim._hold and not (self._has_left or enclosing.get()):
-            changed = {identity for identity, _ in writes.find_changes(session)} - self._pending_before
-            self._was_undone |= bool(self._first_write or changed)
-            self._loaded += writes.list_unchanged(session)
+            self._was_undone |= bool(self._first_write)
+            with writes.observing():
+                changed = {identity for identity, _ in writes.find_changes(session)} - self._pending_before
+                self._was_undone |= bool(changed)
+                self._loaded += writes.list_unchanged(session)
 
     def _forget_write(self) -> None:
         if writes.is_rolled_back(self._session, self._first_write):
@@ -246,8 +248,9 @@ class SessionTransaction(Transaction, Watcher):
         if self._has_left:
             return
         self._has_left = True
-        if self._loaded and not writes.find_changes(self._session):
-            self._was_undone |= writes.has_detached_changes(self._loaded)
+        if self._loaded:
+            with writes.observing():
+                self._was_undone |= not writes.find_changes(self._session) and writes.has_detached_changes(self._loaded)
         if not self._is_used:
             self._is_used = bool(self._list_pending() - self._pending_before) or (self._has_begun and _is_failed_checkout(error))
         self._final = self._session.get_transaction()

@@ -17,8 +17,10 @@ _QUOTE_OR_COMMENT = re.compile(
 _AMBIGUOUS = re.compile(r"""\\['"]|/\*(?:(?!\*/).)*?/\*""", re.DOTALL)
 
 
-def list_effects(sql: str) -> Sequence[Literal["write", "commit", "end"]]:
+def list_effects(sql: object) -> Sequence[Literal["write", "commit", "end"]]:
     """Returns the effect of each statement that has one. Of ambiguous text, only the first statement counts."""
+    if not isinstance(sql, str):  # SQLAlchemy passes bytes and a driver's query objects on
+        return ()
     if ";" not in sql and sql.startswith(("SELECT ", "INSERT ", "UPDATE ", "DELETE ")):  # as the ORM sends them
         return () if sql[0] == "S" else ("write",)
     statements = [sql] if _AMBIGUOUS.search(sql) else _QUOTE_OR_COMMENT.sub(" ", sql).split(";")

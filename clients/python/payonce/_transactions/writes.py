@@ -7,14 +7,14 @@ shows only afterwards: the driver is idle, although nothing that was seen has en
 """
 
 import sys
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 from weakref import ref
 
-from .._core.errors import SetupError
+from .._core.errors import SetupError, log
 from .._core.private import (
     Access,
     get_session_connections,
@@ -42,7 +42,26 @@ is_in_route = ContextVar("payonce_in_route", default=False)
 """False in middleware. True in dependencies, in the handler, and in the tasks and threads that they start."""
 _current: ContextVar["Writes | None"] = ContextVar("payonce_writes", default=None)
 _postponed: set[ref["Writes"]] = set()  # for middleware that commits without its context, as in run_in_executor
+_reported: set[type] = set()
 is_listening = False
+
+
+@contextmanager
+def observing(writes: "Writes | None" = None) -> Iterator[None]:
+    """Keeps an error in code that only observes from failing the application's call.
+
+    The writes then count as committed, so the response is stored at once.
+    Code that commits, or that refuses a commit, must stay outside: its error is the application's.
+    """
+    try:
+        yield
+    except Exception as error:
+        if type(error) not in _reported:
+            _reported.add(type(error))
+            message = "the guard could not follow a SQLAlchemy session, so a retry may report rows that were lost: %r"
+            log.error(message, error)
+        if writes:
+            writes._note_commit()
 
 
 @dataclass
@@ -74,9 +93,10 @@ class Writes:
         self._loaded: list[Any] | None = None  # set if middleware closes or rolls back a session under the handler
         self._bypassed: list[tuple[Any, int]] = []  # the engine and ID of each transaction to ask about
         self._open: set[ref[Any]] = set()  # the connections with writes whose transaction has no known ID or end
-        for session in self._list_sessions():
-            if session.get_transaction():
-                self._earlier |= find_changes(session)
+        with observing(self):
+            for session in self._list_sessions():
+                if session.get_transaction():
+                    self._earlier |= find_changes(session)
         _current.set(self)
 
     def leave_handler(self) -> bool:
@@ -84,10 +104,11 @@ class Writes:
         is_open = False
         if self._open:
             self._look_for_idle_drivers()
-        for session in self._list_sessions():
-            is_open |= bool(self._mark(session, needs_changes=True))
-        if self._loaded is not None and (is_open or has_detached_changes(self._loaded)):
-            self.has_written = self.was_undone = True
+        with observing(self):
+            for session in self._list_sessions():
+                is_open |= bool(self._mark(session, needs_changes=True))
+            if self._loaded is not None and (is_open or has_detached_changes(self._loaded)):
+                self.has_written = self.was_undone = True
         self.is_watching, self._earlier, self._loaded, self._sessions.writes = False, {}, None, None
         if is_open:  # the middleware may commit in this context
             _current.set(None)
@@ -114,10 +135,11 @@ class Writes:
 
     def note_undoing(self, session: Any) -> None:
         if self.is_watching and id(session) in self._sessions:
-            self.was_undone |= bool(self._mark(session, needs_changes=True))
-            self._loaded = (self._loaded or []) + list_unchanged(session)
+            with observing(self):
+                self.was_undone |= bool(self._mark(session, needs_changes=True))
+                self._loaded = (self._loaded or []) + list_unchanged(session)
 
-    def note_statement(self, connection: Any, cursor: Any, statement: str) -> None:
+    def note_statement(self, connection: Any, cursor: Any, statement: object) -> None:
         """Runs before a statement is sent."""
         if self._open:
             self._look_for_idle_driver(connection)
@@ -131,14 +153,18 @@ class Writes:
 
     def note_access(self, connection: Any, access: Access) -> None:
         """Runs before the application gets the connection's driver, and before a commit or rollback on it."""
-        if access == "rollback":
-            self._look_for_idle_driver(connection)
-            self._open.discard(ref(connection))
-            self._ask_before_release(connection)
-        elif access == "application":
-            self._look_for_idle_driver(connection)
-            self._note_bypass(connection, is_commit=False)
-        elif self._note_bypass(connection, is_commit=True):
+        must_commit = False
+        with observing(self):
+            if access == "rollback":
+                self._look_for_idle_driver(connection)
+                self._open.discard(ref(connection))
+                self._ask_before_release(connection)
+            elif access == "application":
+                self._look_for_idle_driver(connection)
+                self._note_bypass(connection, is_commit=False)
+            else:
+                must_commit = self._note_bypass(connection, is_commit=True)
+        if must_commit:
             connection.connection.commit()  # nothing follows SQLAlchemy's own call, which would show its success
             self._note_commit()
 
@@ -150,9 +176,10 @@ class Writes:
                 self._note_commit()
 
     def _look_for_idle_drivers(self) -> None:
-        for weak in list(self._open):
-            if (connection := weak()) and not connection.invalidated:
-                self._look_for_idle_driver(connection)
+        with observing(self):
+            for weak in list(self._open):
+                if (connection := weak()) and not connection.invalidated:
+                    self._look_for_idle_driver(connection)
 
     def _look_for_idle_driver(self, connection: Any) -> None:
         if ref(connection) in self._open and transaction_ids.is_idle(connection):
@@ -322,14 +349,15 @@ def _find_postponed(connection: Any) -> Writes | None:
     return next((writes for writes in watched if writes and writes._find_session(connection)), None)
 
 
-def _note_statement(cursor: Any, statement: str, parameters: Any, context: Any) -> None:
+def _note_statement(cursor: Any, statement: object, parameters: Any, context: Any) -> None:
     if not context:
         return
     writes = _find_writes()
     if not writes and _postponed and list_effects(statement):
         writes = _find_postponed(context.root_connection)
     if writes:
-        writes.note_statement(context.root_connection, cursor, statement)
+        with observing(writes):
+            writes.note_statement(context.root_connection, cursor, statement)
 
 
 def _note_access(connection: Any, access: Access) -> None:
@@ -339,7 +367,7 @@ def _note_access(connection: Any, access: Access) -> None:
         writes.note_access(connection, access)
 
 
-def _note_plain_statement(cursor: Any, statement: str, context: Any) -> None:
+def _note_plain_statement(cursor: Any, statement: object, context: Any) -> None:
     _note_statement(cursor, statement, (), context)
 
 
@@ -348,10 +376,12 @@ def _before_commit(session: Any) -> None:
     # A task that the handler has started still has the handler's context. No response stands for its commit.
     if mark and _current.get() is not mark.writes and not session.in_nested_transaction():
         mark.writes.has_tried_commit = True
-        if _has_uncommitted(session, mark):
-            mark.writes.on_late_commit()
-        if mark.connections and not mark.writes.is_watching and all(map(transaction_ids.is_aborted, mark.connections)):
-            _clear_mark(session)  # PostgreSQL will roll back, and report no error
+        with observing(mark.writes):
+            if _has_uncommitted(session, mark):
+                mark.writes.on_late_commit()
+            is_left = mark.connections and not mark.writes.is_watching
+            if is_left and all(map(transaction_ids.is_aborted, mark.connections)):
+                _clear_mark(session)  # PostgreSQL will roll back, and report no error
 
 
 def _after_commit(session: Any) -> None:
