@@ -12,6 +12,13 @@ const BEGIN = /^\s*(?:begin(?:\s+(?:work|transaction))?|start\s+transaction)\b([
 const END = /^\s*(?:(commit|end)|rollback|abort)(?:\s+(?:work|transaction))?\s*;?\s*$/i
 // Knex, Drizzle and TypeORM give these names to the savepoints of their nested transactions.
 const ORM_SAVEPOINT = /^(?:(release )|(rollback to ))?savepoint (?:trx|sp|typeorm_)\d+;?$/i
+const BEHIND_STREAM = 'a statement has waited 10 seconds behind an open cursor or stream, because the handler has ' +
+  'one connection; read the stream to its end before the next query'
+
+/** @type {(config: object) => object} Copies a query object with its class, whose getters may supply the text. */
+const dropCallback = (config) => Object.create(Object.getPrototypeOf(config), {
+  ...Object.getOwnPropertyDescriptors(config), callback: { value: undefined, writable: true }
+})
 
 /** @type {(command: string) => () => object} */
 const describeCommand = (command) => () => ({ command, rowCount: null, rows: [], fields: [] })
@@ -58,7 +65,7 @@ class JoinedClient {
     const text = typeof config === 'string' ? config : config?.text
     this.#transaction.noteStatement(text ?? '')
     /** @type {(client: PoolClient) => Promise<any>} */
-    const send = (client) => client.query(config?.callback ? { ...config, callback: undefined } : config, rest[0])
+    const send = (client) => client.query(config?.callback ? dropCallback(config) : config, rest[0])
     // Background work that fails in every pass must not keep the order from being recorded.
     const isBackground = this.#transaction.isPastSettle && this.#isPooled && this.#stack.length === 0
     const result = this.#control(text ?? '') ?? this.#submit(text, isBackground ? isolateFailure(send) : send)
@@ -81,6 +88,7 @@ class JoinedClient {
     const args = rest.map((argument) => typeof argument === 'function' ? AsyncResource.bind(argument) : argument)
     this.#submit(readStreamText(submittable), async (client) => { Reflect.apply(client.query, client, [submittable, ...args]) })
       .catch((error) => failStream(submittable, error))
+    this.#session.noteStream(submittable, () => this.#transaction.warn(BEHIND_STREAM))
     return submittable
   }
 

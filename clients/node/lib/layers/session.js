@@ -82,6 +82,8 @@ class PgSession {
   #connecting
   /** @type {((error: Error) => void) | undefined} Set while the handler waits for #connecting. */
   #interrupt
+  /** @type {Map<object, () => void>} The open cursors and streams, each with a function that logs a wait behind it. */
+  #streams = new Map()
 
   /** @param {Source} source @param {number} patience @param {Statement} beginning */
   constructor (source, patience, beginning) {
@@ -263,7 +265,8 @@ class PgSession {
    * @param {string | undefined} text @param {(client: PoolClient) => Promise<T>} send
    */
   send (text, send) {
-    return this.#enqueue(async () => {
+    const timer = this.#watchWait()
+    const result = this.#enqueue(async () => {
       if (this.#takeEarlyBegin() && this.#connection?.broken) this.#begun = false
       if (!this.#begun) await this.#await(this.#begin(needsSeal(text)))
       if (!this.#sealed && (needsSeal(text) || (LOWER_LEVEL.test(String(text)) && await this.#lowersLevel(String(text))))) {
@@ -276,6 +279,24 @@ class PgSession {
       // ended, reject the handler's later statements, because each would commit by itself.
       return send(client).finally(() => this.#writable && client.query(FIND_SEAL).catch((error) => { this.#writable &&= error.code === ABORTED }))
     })
+    return timer ? result.finally(() => clearTimeout(timer)) : result
+  }
+
+  /**
+   * Notes a cursor or stream that has been sent. Later statements wait until the handler has read or closed it.
+   * @param {Partial<import('node:events').EventEmitter>} stream @param {() => void} warn
+   */
+  noteStream (stream, warn) {
+    this.#watchWait() // it may itself wait behind an earlier one
+    if (!stream.once) return
+    this.#streams.set(stream, warn)
+    for (const event of ['end', 'close']) stream.once(event, () => this.#streams.delete(stream))
+  }
+
+  /** If a stream is open, returns a timer that logs a long wait behind it. The wait may still end well. */
+  #watchWait () {
+    const [stream] = this.#streams.keys()
+    return stream && setTimeout(() => this.#streams.get(stream)?.(), FINISH_TIMEOUT).unref()
   }
 
   #getConnection () {
