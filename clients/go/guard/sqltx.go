@@ -78,8 +78,10 @@ func (t *SQLTx) QueryRowContext(ctx context.Context, query string, args ...any) 
 // trackRows records a query's open rows, which the end of the transaction must wait for or close.
 func (t *SQLTx) trackRows(closeRows func() error, isOpen func() bool) {
 	tx := t.level.tx
-	tx.closers, tx.mayBeBusy = append(tx.closers, closeRows), true
-	tx.reader, tx.isReading = goroutine.ReadID(), isOpen
+	tx.closers, tx.mayBeBusy, tx.isReading = append(tx.closers, closeRows), true, nil
+	if !goroutine.IsMarked() { // Once the handler has returned, nobody reads the rows of its own goroutine.
+		tx.isReading = isOpen
+	}
 }
 
 // isBusy reports whether the connection has an unread result. Only pgx reveals that.

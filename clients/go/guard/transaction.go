@@ -66,9 +66,8 @@ type transaction struct {
 	isExposed bool
 	// mayBeBusy means that the handler has run a database/sql query whose rows may still be open.
 	mayBeBusy bool
-	// reader is the ID of the goroutine that ran the latest database/sql query. isReading reports whether that query's
-	// rows are still open.
-	reader    string
+	// isReading reports whether the rows of the latest database/sql query are still open. It is nil if a handler's own
+	// goroutine ran that query.
 	isReading func() bool
 	// isUndone means that the handler has run a ROLLBACK statement. rolledBack means that it has called the Rollback
 	// method.
@@ -187,9 +186,9 @@ func (t *transaction) detach(ctx context.Context) (used bool) {
 }
 
 // awaitReader lets another goroutine finish reading its rows. If they were closed under it, GORM would report that the
-// record does not exist. The handler's own open rows are not worth a wait, because nobody reads them any more.
+// record does not exist.
 func (t *transaction) awaitReader(ctx context.Context) {
-	if t.isReading == nil || !t.isReading() || t.reader == goroutine.ReadID() {
+	if t.isReading == nil {
 		return
 	}
 	for deadline := time.Now().Add(readerTimeout); t.isReading() && time.Now().Before(deadline); {

@@ -57,7 +57,10 @@ func Mark(value any, handler func()) {
 // ListMarks returns the values of type T that Mark has attached to the current goroutine, innermost first.
 func ListMarks[T any]() (found []T) {
 	// ReadID is slow, and most goroutines are not inside Mark, so try two cheaper checks first.
-	if markCount.Load() == 0 || !mayBeMarked() {
+	if markCount.Load() == 0 {
+		return nil
+	}
+	if isFound, isComplete := findMark(); !isFound && isComplete {
 		return nil
 	}
 	stored, _ := marks.Load(ReadID())
@@ -70,13 +73,21 @@ func ListMarks[T any]() (found []T) {
 	return found
 }
 
-// mayBeMarked reports whether Mark is on the calling goroutine's stack. It also returns true if the stack is too deep
-// to check completely.
-func mayBeMarked() bool {
+// IsMarked reports whether the current goroutine is inside Mark. It calls ReadID only if the stack is very deep.
+func IsMarked() bool {
+	isFound, isComplete := findMark()
+	if !isFound && !isComplete {
+		_, isFound = marks.Load(ReadID())
+	}
+	return isFound
+}
+
+// findMark looks for Mark on the calling goroutine's stack. The search is incomplete if the stack is too deep.
+func findMark() (isFound, isComplete bool) {
 	var callers [128]uintptr
 	count, entry := runtime.Callers(2, callers[:]), reflect.ValueOf(Mark).Pointer()
-	return count == len(callers) || slices.ContainsFunc(callers[:count], func(caller uintptr) bool {
+	return slices.ContainsFunc(callers[:count], func(caller uintptr) bool {
 		function := runtime.FuncForPC(caller - 1)
 		return function != nil && function.Entry() == entry
-	})
+	}), count < len(callers)
 }

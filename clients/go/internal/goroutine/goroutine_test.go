@@ -27,8 +27,8 @@ func TestEachGoroutineFindsItsOwnMarks(t *testing.T) {
 				marked.Done()
 				marked.Wait()
 				isShared := make(chan bool)
-				go func() { isShared <- ListMarks[any]() != nil }()
-				if <-isShared || !slices.Equal(ListMarks[*int](), []*int{inner, outer}) {
+				go descend(depth, func() { isShared <- ListMarks[any]() != nil || IsMarked() })
+				if <-isShared || !IsMarked() || !slices.Equal(ListMarks[*int](), []*int{inner, outer}) {
 					t.Errorf("the goroutine with %d more frames was not recognized", depth)
 				}
 			}
