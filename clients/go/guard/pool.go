@@ -16,10 +16,13 @@ import (
 // route's transaction. A call with an unrelated context, or with one from Outside, goes to the pool.
 // After the handler has returned, a call with its context waits until the transaction has ended, and then goes to the
 // pool.
-type Pool struct{ pool *pgxpool.Pool }
+type Pool struct {
+	pool  *pgxpool.Pool
+	alarm *late.Alarm
+}
 
 // WrapPool returns a Pool that data access code can use in place of pool.
-func WrapPool(pool *pgxpool.Pool) *Pool { return &Pool{pool} }
+func WrapPool(pool *pgxpool.Pool) *Pool { return &Pool{pool, new(late.Alarm)} }
 
 type outsideKey struct{}
 
@@ -63,15 +66,18 @@ func (p *Pool) choose(ctx context.Context) (target pgxTarget, end func()) {
 // itself. But a call from a handler's goroutine could wait forever for a lock that the handler's own transaction
 // holds. Such a call gets a single connection, which the guard watches for that deadlock until end is called.
 func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
+	end = func() {}
 	if claim := FromContext(ctx); claim != nil && ctx.Value(outsideKey{}) == nil {
 		if tx, ok := claim.Tx.(*pgxTx); ok && tx.level.tx.gate != nil && tx.level.tx.isDetached() {
 			tx.level.tx.gate.Wait(ctx) // Background work expects to see the transaction's rows.
+			end = p.alarm.Watch(ctx, p.isFull)
 		}
 	}
 	holders := listHolders()
 	if len(holders) == 0 {
-		return p.pool, func() {}
+		return p.pool, end
 	}
+	defer end()
 	conn, err := p.pool.Acquire(ctx)
 	if err != nil {
 		return failedTx{failedBatch{err: err}}, func() {}
@@ -81,6 +87,11 @@ func (p *Pool) borrow(ctx context.Context) (target outsideTarget, end func()) {
 		stop()
 		conn.Release()
 	})
+}
+
+func (p *Pool) isFull() bool {
+	_, isFull := source{pool: p.pool}.inspectPool()
+	return isFull
 }
 
 // Begin begins a transaction. If the request's route uses JoinPool with this pool, the new transaction is nested in the

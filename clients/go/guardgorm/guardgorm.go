@@ -122,7 +122,8 @@ const pluginName = "payonce"
 // router is a GORM plugin and pool that sends each statement to the transaction of its context, if there is one.
 type router struct {
 	gorm.ConnPool
-	base *sql.DB
+	base  *sql.DB
+	alarm late.Alarm
 }
 
 func (*router) Name() string { return pluginName }
@@ -163,6 +164,11 @@ func (r *router) checkPool(db *gorm.DB) {
 }
 
 func (r *router) GetDBConn() (*sql.DB, error) { return r.base, nil }
+
+func (r *router) isFull() bool {
+	stats := r.base.Stats()
+	return stats.MaxOpenConnections > 0 && stats.InUse >= stats.MaxOpenConnections
+}
 
 func (r *router) findJoined(ctx context.Context) *guard.SQLTx {
 	if ctx.Value(outsideKey{}) != nil {
@@ -218,6 +224,7 @@ func send[T any](ctx context.Context, r *router, call func(context.Context, gorm
 	joining, mayRepeat := late.Allow(ctx)
 	result, err := call(joining, target)
 	if mayRepeat() {
+		defer r.alarm.Watch(ctx, r.isFull)()
 		return call(ctx, r.ConnPool)
 	}
 	return result, err
@@ -250,7 +257,7 @@ func (r *router) BeginTx(ctx context.Context, options *sql.TxOptions) (gorm.Conn
 			if err != nil {
 				return nil, err
 			}
-			return &savepoint{nested, nested}, nil
+			return &savepoint{nested, nested, r}, nil
 		case gorm.ConnPoolBeginner:
 			return target.BeginTx(ctx, options)
 		case *sql.Conn:
@@ -265,6 +272,7 @@ func (r *router) BeginTx(ctx context.Context, options *sql.TxOptions) (gorm.Conn
 type savepoint struct {
 	gorm.ConnPool
 	gorm.TxCommitter
+	gorm.GetDBConnector
 }
 
 // StmtContext exists only because a GORM session with PrepareStmt requires the method. findPool keeps GORM from calling

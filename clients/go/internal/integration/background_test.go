@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 	"github.com/payonce/payonce/clients/go/guardgorm"
 	"github.com/payonce/payonce/clients/go/guardtest"
+	"github.com/payonce/payonce/clients/go/internal/late"
 )
 
 // orderStore is a data layer that joins the transaction of its context.
@@ -25,7 +27,9 @@ type orderStore struct {
 }
 
 func (f *fixture) openWrappedStore() orderStore {
-	base := must(pgxpool.New(f.t.Context(), appURL))
+	config := must(pgxpool.ParseConfig(appURL))
+	config.MaxConns = cmp.Or(int32(f.db.Stats().MaxOpenConnections), config.MaxConns) // as large as GORM's pool
+	base := must(pgxpool.NewWithConfig(f.t.Context(), config))
 	f.t.Cleanup(base.Close)
 	pool := guard.WrapPool(base)
 	return orderStore{
@@ -138,12 +142,12 @@ func TestBackgroundQueriesAfterARollback(t *testing.T) {
 func TestLateStatementOfATenantFails(t *testing.T) {
 	f := newFixture(t)
 	store, tenant := f.openGormStore(guardgorm.Join, false), f.addTenant()
-	var late context.Context
+	var ended context.Context
 	f.expect(f.serve(func(ctx context.Context) error {
-		late = ctx
+		ended = ctx
 		return store.create(ctx, f.key)
 	}, store.join, guard.TenantSchema(func(*http.Request) string { return tenant })), 0, "201")
-	if err := store.create(late, f.key); !errors.Is(err, sql.ErrTxDone) {
+	if err := store.create(ended, f.key); !errors.Is(err, sql.ErrTxDone) {
 		t.Errorf("got %v, want %v", err, sql.ErrTxDone)
 	}
 	f.expect(nil, 0)
@@ -200,4 +204,50 @@ func TestRowsThatTheCommitClosesAreLogged(t *testing.T) {
 		return nil
 	}, guard.JoinDB(f.db)), 1, "201")
 	f.expectLog(log, 1, "another goroutine was still reading")
+}
+
+func TestCommitDoesNotWaitForTheHandlersOwnRows(t *testing.T) {
+	f := newFixture(t)
+	log := f.captureLog()
+	f.expect(f.serve(func(ctx context.Context) error {
+		f.insert(ctx)
+		_, err := guard.FromContext(ctx).SQL.QueryContext(ctx, "SELECT 1") //nolint:rowserrcheck,sqlclosecheck // left open
+		return err
+	}, guard.JoinDB(f.db)), 1, "201")
+	f.expectLog(log, 0, "payonce")
+}
+
+// The second handler holds the only connection while it waits for the first one's background work.
+func TestLateQueriesBehindAFullPoolAreLoggedOnce(t *testing.T) {
+	const line = "a query of background work has not finished"
+	usual := late.Patience
+	late.Patience = time.Millisecond
+	t.Cleanup(func() { late.Patience = usual })
+	for name, open := range map[string]func(*fixture) orderStore{
+		"WrapPool": (*fixture).openWrappedStore,
+		"GORM":     func(f *fixture) orderStore { return f.openGormStore(guardgorm.Join, false) },
+	} {
+		run(t, name, func(f *fixture) {
+			f.db.SetMaxOpenConns(1)
+			store, log, first := open(f), f.captureLog(), f.key
+			contexts, ended := make(chan context.Context, 1), make(chan error, 2)
+			f.expect(f.serve(func(ctx context.Context) error {
+				contexts <- context.WithoutCancel(ctx)
+				return store.create(ctx, first)
+			}, store.join), 1, "201")
+			f.key = newName()
+			f.expect(f.serve(func(ctx context.Context) error {
+				background := <-contexts
+				for range cap(ended) {
+					go func() { ended <- store.find(background, first) }()
+				}
+				for deadline := time.Now().Add(time.Minute); log.count(line) == 0 && time.Now().Before(deadline); {
+					time.Sleep(5 * time.Millisecond)
+				}
+				return store.create(ctx, f.key)
+			}, store.join), 1, "201")
+			f.check(errors.Join(<-ended, <-ended))
+			f.expectLog(log, 1, line)
+		})
+	}
 }

@@ -164,6 +164,12 @@ func (j *journal) Write(line []byte) (int, error) {
 	return j.text.Write(line)
 }
 
+func (j *journal) count(text string) int {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return strings.Count(j.text.String(), text)
+}
+
 func (f *fixture) expectLog(j *journal, count int, text string) {
 	f.t.Helper()
 	j.mu.Lock()

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -135,5 +136,23 @@ func TestSessionThatIsOlderThanJoin(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestNestedTransactionKnowsItsPool(t *testing.T) {
+	for _, prepares := range []bool{false, true} {
+		f := newFixture(t)
+		db := must(gorm.Open(postgres.New(postgres.Config{Conn: f.db}), &gorm.Config{PrepareStmt: prepares}))
+		f.expect(f.serve(func(ctx context.Context) error {
+			return db.WithContext(ctx).Transaction(func(tx *gorm.DB) error {
+				created := tx.Create(&order{f.key})
+				for _, session := range []*gorm.DB{tx, created} {
+					if pool, err := session.DB(); pool != f.db {
+						t.Errorf("with PrepareStmt %v, got the pool %p and the error %v", prepares, pool, err)
+					}
+				}
+				return created.Error
+			})
+		}, guardgorm.Join(db)), 1, "201")
 	}
 }

@@ -5,6 +5,8 @@ package late
 import (
 	"context"
 	"log/slog"
+	"sync/atomic"
+	"time"
 )
 
 // Gate stays closed until a transaction has ended.
@@ -60,4 +62,23 @@ func (g *Gate) Divert(ctx context.Context) bool {
 		*gate = g
 	}
 	return isAllowed && g != nil
+}
+
+// Patience is how long a late call may take before an Alarm looks at its pool. Only tests change it.
+var Patience = 10 * time.Second
+
+// Alarm explains, once, why the late calls on one pool hang: every connection may belong to a handler that waits for
+// them. It does not fail a call, because the pool may only be slow.
+type Alarm struct{ hasRung atomic.Bool }
+
+// Watch watches one late call, until stop is called.
+func (a *Alarm) Watch(ctx context.Context, isPoolFull func() bool) (stop func()) {
+	timer := time.AfterFunc(Patience, func() {
+		if isPoolFull() && !a.hasRung.Swap(true) {
+			slog.WarnContext(ctx, "payonce: a query of background work has not finished after 10 seconds, "+
+				"and its pool is full; a handler keeps its connection, so it must not wait for work that needs "+
+				"the same pool: hand that work over in a goroutine")
+		}
+	})
+	return func() { timer.Stop() }
 }
