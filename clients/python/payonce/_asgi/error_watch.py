@@ -57,8 +57,10 @@ class _WatchedStack:
             return await self.app(scope, receive, watch.send)
         finally:
             watch.is_watching, watch.is_over = False, True
+            scope.pop("payonce.errors", None)  # the server's send function leads back to the scope
             if token:
                 request_sessions.reset(token)
+                scope.pop("payonce.outermost", None)
             if watch.postponed:
                 await watch.postponed.settle()
             for exchange in watch.exchanges:

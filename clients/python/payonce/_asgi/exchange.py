@@ -155,11 +155,12 @@ class Exchange:
 
         The application's decorators may alter the returned object. To undo that, `answer` is saved here and later sent in its place.
         """
-        self._answer = self._present(answer)
+        self._answer = self._build_presenter()(answer)
         return _to_starlette(self._answer)
 
-    def _present(self, answer: http.Response) -> http.Response:
-        return http.present_response(answer, Request(self._scope).headers, self._html_refusals)
+    def _build_presenter(self) -> Callable[[http.Response], http.Response]:
+        headers, html_refusals = Request(self._scope).headers, self._html_refusals
+        return lambda answer: http.present_response(answer, headers, html_refusals)
 
     async def _send_answer(self, answer: http.Response) -> None:
         held, self._held, response = self._held, [], _to_starlette(answer)
@@ -240,6 +241,7 @@ class Exchange:
         finally:
             if self.tasks:
                 self.tasks.close_uploads()
+                self.tasks = None  # their arguments may lead back to this exchange
 
     async def _run_tasks(self, tasks: PostponedTasks) -> None:
         if self._postponed:  # do not wait for a commit: the middleware may be waiting for these tasks
@@ -356,6 +358,7 @@ class Exchange:
             return False
         endpoint, advice = self._scope.get("endpoint"), self.advice
         get_exchange = ref(self)  # its scope would keep a session that the application leaves to the garbage collector
+        present = self._build_presenter()
 
         def warn() -> None:
             attempt.warn_about_late_commit(advice, name_handler(endpoint) if endpoint else "")
@@ -365,7 +368,9 @@ class Exchange:
             if written.has_tried_commit and not (is_lost or written.has_committed):
                 warn()  # the commit has failed, but the client gets a success
             other, exchange = await attempt.finish(response, is_lost), get_exchange()
-            return exchange._replace_response(other) if other and exchange else None
+            if other and exchange and exchange.tasks:
+                exchange.tasks.discard()
+            return _to_starlette(present(other)) if other else None
 
         watch = self._scope.get("payonce.outermost") if self in self._scope.get("payonce", {}).values() else None
         # A crash between the commit and the storing leaves the key in doubt. Recovering it would write the rows twice.
@@ -385,7 +390,7 @@ class Exchange:
     def _replace_response(self, other: http.Response) -> Response:
         if self.tasks:
             self.tasks.discard()
-        return _to_starlette(self._present(other))
+        return _to_starlette(self._build_presenter()(other))
 
     async def _respond(self, send: Send) -> None:
         start, body = self._held[0], b"".join([part.get("body", b"") for part in self._held])

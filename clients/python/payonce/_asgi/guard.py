@@ -7,6 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from importlib import import_module
 from typing import Any
+from weakref import WeakValueDictionary
 
 from starlette.applications import Starlette
 from starlette.middleware import Middleware
@@ -91,7 +92,8 @@ class Guard(jobs.Guard):
             return app(scope, receive, send)
         self._database.note_server_loop()
         limit = self._limit if b"idempotency-key" in dict(scope["headers"]) else self._limit_without_header
-        exchange = scope.setdefault("payonce", {})[self] = Exchange(scope, receive, send, limit, self._engine)
+        exchange = Exchange(scope, receive, send, limit, self._engine)
+        scope.setdefault("payonce", WeakValueDictionary())[self] = exchange  # weak, because the exchange has the scope
         is_threaded = threaded and any(matches(scope) for matches in threaded)
         return exchange.run(app, gate=get_thread_gate() if is_threaded else None)
 

@@ -50,6 +50,8 @@ class PostponedResponse:
                 await self._writes.look_for_commit()
             is_lost = not self._is_kept()
             self._writes.watch_middleware(is_lost and self._writes.may_commit())
+            if not is_lost:
+                self._writes.on_commit = bool  # no later commit matters, and this ends a reference cycle
             self._other = await self._finish(is_lost)
             self._is_in_doubt = is_lost
             self._note_commit()  # one may have come while the doubt was recorded

@@ -16,7 +16,7 @@ from .._core.threads import T, Work, drive, is_in_loop, run_in_thread
 from .._postgres.statements import Row
 from .claim import Claim
 from .claiming import claim_key
-from .key import Key
+from .key import Key, KeyClaim
 from .options import Options
 from .row import claim_apart
 from .transaction import Ending, Transaction
@@ -37,6 +37,8 @@ class Attempt:
 
     For a request without a key, it only commits or rolls back the transaction.
     """
+
+    _held: KeyClaim
 
     def __init__(self, options: Options, transaction: Transaction | None, handler_name: str = "") -> None:
         self.claim = Claim(recovered=False)
@@ -65,7 +67,7 @@ class Attempt:
         claim, transaction, self._accept_encoding = self.claim, self.transaction, request.accept_encoding
         key = Key(self._options, scope := join_scope(parts), name, request, bool(transaction))
         try:
-            row = await claim_key(key, transaction.claim if transaction else claim_apart)
+            row, self._held = await claim_key(key, transaction.claim if transaction else claim_apart)
         except Exception as error:
             cause = (await key.database.find_problem() if is_sql_missing(error) else None) or error
             return build_problem(report_failure(cause), cause)
@@ -82,7 +84,7 @@ class Attempt:
             return build_response(row, self._accept_encoding)
         switch.note_claim(scope, name)
         self.key, claim.key, claim.recovered = key, name, key.recovered
-        claim._hold, claim._record_commit = key.held.build_record(False), key.held.build_record(True)
+        claim._hold, claim._record_commit = self._held.build_record(False), self._held.build_record(True)
         return await self._start_transaction()
 
     async def begin_unguarded(self) -> Response | None:
@@ -170,7 +172,7 @@ class Attempt:
             raise
         finally:
             if self.key:
-                self.key.held.stop_renewing()
+                self._held.stop_renewing()
 
     async def _end_without_commit(self, response: Response, result: str) -> Response | None:
         await self._roll_back()
@@ -213,7 +215,8 @@ class Attempt:
             self._options.reported.add(self._handler_name)
             log.warning("%s succeeded without using its transaction, so a retry may repeat its work after a crash", self._handler_name)
         try:
-            close = key.held.build_success(self._describe(response, result, transaction.closing_state)) if key else None
+            state = transaction.closing_state
+            close = self._held.build_success(self._describe(response, result, state)) if key else None
             ending = await transaction.commit(close)
         except Exception as error:
             # Log the driver's error, because SQLAlchemy's wrapper quotes the parameters, which include the response.
@@ -223,12 +226,12 @@ class Attempt:
             if key and not transaction.was_used():  # otherwise a retry would take the key over when its lease ends
                 await self._record(key, _ERROR, "unknown", "none")
             elif key:
-                await key.held.release()
+                await self._held.release()
             raise
         if not key:
             return build_problem("failed") if ending is Ending.FAILED else None
         if ending is Ending.CONFIRMED:
-            await key.held.release()
+            await self._held.release()
             return None
         if ending is Ending.NEEDLESS:
             return await self._record(key, response, result, "none")
@@ -243,20 +246,20 @@ class Attempt:
     async def _record(
         self, key: Key, response: Response, result: str, state: str, accepted: Sequence[str] = ("completed", "released", "abandoned"),
     ) -> Response | None:
-        commit_here = self.transaction.commit_here if self.transaction else None
+        commit_here = self.transaction.find_commit() if self.transaction else None
         try:
             stored = self._describe(response, result, state)
             is_plain_success = not self.transaction and state == "none" and _is_success(response, result)
-            if is_plain_success and (await key.held.close(key.held.build_success(stored), None))[0] == "completed":
+            if is_plain_success and (await self._held.close(self._held.build_success(stored), None))[0] == "completed":
                 return None
-            row = await key.held.close(key.held.build_close(stored), commit_here)
+            row = await self._held.close(self._held.build_close(stored), commit_here)
         except Exception as error:
             # Log no traceback, because error trackers record its local variables, which include the response.
             log.error("could not record a response; its idempotency key may be in doubt: %r", getattr(error, "orig", None) or error)
             key.report_doubt("its response was not confirmed")
             return build_problem("unconfirmed")
         finally:
-            await key.held.release()
+            await self._held.release()
         if row[0] == "abandoned" or (row[0] == "failed" and key.is_recoverable):
             key.report_doubt("its attempt ended without a final response")
         is_overtaken = row[0] == "replay" and self.transaction and state == "ended"

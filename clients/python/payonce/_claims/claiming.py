@@ -7,7 +7,7 @@ from .._core.errors import NO_PRIVILEGE, BusyError, get_sqlstate, is_key_locked,
 from .._core.threads import sleep, spawn
 from .._postgres.deadline import Deadline
 from .._postgres.statements import Row
-from .key import Key
+from .key import Key, KeyClaim
 from .row import claim_apart
 
 _CANCEL_TIMEOUT = 60.0
@@ -16,8 +16,8 @@ _CANCEL_PAUSES = (0.5, 4.5)
 _cancellations = threading.Semaphore(100)  # limits threads in an outage; an uncancelled claim ends with its lease
 
 
-async def claim_key(key: Key, try_once: Callable[[Key], Awaitable[Row]]) -> Row:
-    """Repeats try_once until the deadline.
+async def claim_key(key: Key, try_once: Callable[[Key], Awaitable[Row]]) -> tuple[Row, KeyClaim]:
+    """Repeats try_once until the deadline. Returns its row, and the claim that holds the key if the row says so.
 
     A claim that got no reply may still have committed. It is cancelled, so that a retry need not wait for the lease.
     """
@@ -34,9 +34,11 @@ async def claim_key(key: Key, try_once: Callable[[Key], Awaitable[Row]]) -> Row:
             key.renew_beside = key.close_beside = None
             row = await key.deadline.repeat(lambda: claim_apart(key))
         answered = 1 if row[0] == "conflict" else key.deadline.sent
+        held = key.held
+        del key.held  # the claim refers to its key, so this would be a reference cycle
         if row[0] == "claimed":
-            key.held.start_renewing()
-        return row
+            held.start_renewing()
+        return row, held
     except Exception as error:
         answered = is_key_locked(error) or not (is_transient(error) or isinstance(error, BusyError))
         raise

@@ -60,6 +60,7 @@ class Key:
     """
 
     held: KeyClaim
+    """Set only until claim_key hands it to the attempt."""
 
     def __init__(self, options: Options, scope: str, name: str, request: Request, is_transactional: bool) -> None:
         self.options, self.statements, self.is_transactional = options, options.database.statements, is_transactional

@@ -19,16 +19,16 @@ class Lease:
     """
 
     def __init__(self, seconds: float, times: int, renew: Callable[[bool], Work[None]]) -> None:
-        self._interval, self._left, self._renew = seconds / 3, times, renew
+        self._interval, self._left = seconds / 3, times
+        self._renew: Callable[[bool], Work[None]] | None = renew
         self._loop = asyncio.get_running_loop() if is_in_loop() else None
         self._context = contextvars.copy_context()  # the application's hooks may choose credentials by it
         self._running: list[None] = []
-        self._is_stopped = False
         self._cancel_alarm = set_alarm(self._interval, self._tick)
 
     def stop(self) -> None:
-        if not self._is_stopped:
-            self._is_stopped = True
+        if self._renew:
+            self._renew, self._context = None, contextvars.Context()  # both lead back to the request
             self._cancel_alarm()
 
     async def drain(self) -> None:
@@ -38,7 +38,7 @@ class Lease:
             await sleep(0.005)
 
     def _tick(self) -> None:
-        if self._is_stopped:
+        if not self._renew:
             return
         self._left -= 1
         if self._left:
@@ -56,7 +56,7 @@ class Lease:
     async def _run(self, is_home: bool) -> None:
         self._running.append(None)
         try:
-            if not self._is_stopped:
-                await self._renew(is_home)
+            if renew := self._renew:
+                await renew(is_home)
         finally:
             self._running.pop()

@@ -46,11 +46,6 @@ class Transaction(ABC):
     """
     was_bypassed = False
     """True if the transaction ended without the guard, as on the driver, so that a failure leaves the key in doubt."""
-    commit_here: Commit | None = None
-    """An optional function that runs one SQL call on the application's connection and commits it. Use it after this transaction ends.
-
-    The attempt uses it to record the response without taking a connection from the guard's pool.
-    """
     advice = ""
     """A hint for the log about the usual reason why this kind of transaction fails to commit."""
 
@@ -81,6 +76,13 @@ class Transaction(ABC):
         A handler that did not use it may have written on another connection. Rolling this transaction back would not undo those writes.
         The result is also False if the handler's wait for its first connection was cut short.
         """
+
+    def find_commit(self) -> Commit | None:
+        """Returns a function that commits one SQL call on the application's connection, if the claim was made there.
+
+        After this transaction has ended, the attempt records the response with it, and needs no other connection.
+        """
+        return None
 
     def note_translation(self, translation: str) -> str:
         self.tenant_evidence = translation and "schema_translate_map"

@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
 from functools import cache, lru_cache
 from typing import Any, TypeVar
+from weakref import ref
 
 import anyio
 import anyio.from_thread
@@ -65,9 +66,11 @@ def watch_task() -> Callable[[], bool]:
 
     From anyio 4.17 on, a cancelled task goes on waiting for its worker thread, so the thread has to ask.
     """
-    count = getattr(find_loop() and asyncio.current_task(), "cancelling", int)  # Python 3.10 does not count
-    earlier = count()
-    return lambda: count() > earlier
+    task = asyncio.current_task() if find_loop() else None
+    if not (task and hasattr(task, "cancelling")):  # Python 3.10 does not count
+        return lambda: False
+    earlier, get_task = task.cancelling(), ref(task)  # the task's context leads back to the caller
+    return lambda: (running := get_task()) is not None and running.cancelling() > earlier
 
 
 def drive(work: Work[T]) -> T:

@@ -69,7 +69,7 @@ class Deadline:
             nonlocal timer, cancellations
             # The result may already have arrived while the event loop was too busy to read it. So at the deadline, allow 10 ms more. Then
             # cancel the task, and repeat that every GRACE seconds until it stops.
-            timer = loop.call_later(0.01 if is_first else GRACE, expire, False)
+            timer = loop.call_later(0.01 if is_first else GRACE, expire, False)  # noqa: F821 (del comes after cancel)
             cancellations += not is_first and task.cancel()
 
         timer = loop.call_later(self.get_remaining(), expire, True)
@@ -81,5 +81,6 @@ class Deadline:
             raise self.build_error() from None
         finally:
             timer.cancel()
+            del expire  # it refers to itself, and would keep the task and its context until a garbage collection
             for _ in range(cancellations):
                 getattr(task, "uncancel", int)()  # Task.uncancel exists only since Python 3.11

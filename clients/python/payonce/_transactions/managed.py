@@ -6,7 +6,7 @@ from contextlib import AsyncExitStack, nullcontext, suppress
 from typing import Any
 
 from .._claims.claim import Claim
-from .._claims.key import Key
+from .._claims.key import Commit, Key
 from .._claims.lock import lock_inside
 from .._claims.row import claim_apart, claim_here
 from .._claims.transaction import Ending, RollbackError, Transaction
@@ -31,6 +31,7 @@ class ManagedTransaction(Transaction):
         self._manager: Any = None  # the context manager, once created and until it is entered
         self._provided: Provided | None = None
         self._is_blocking: bool | None = None
+        self._claims_here = False
         self._is_trusted = inspect.ismethod(function) and function.__name__ in ("begin", "connection") and (
             isinstance(function.__self__, SuppliedPool) or function.__module__.startswith(("psycopg_pool.", "sqlalchemy."))
         )
@@ -94,7 +95,7 @@ class ManagedTransaction(Transaction):
             provided.choose_database(key)
             suffix, link = self.note_translation(provided.suffix), provided.link
             if link and not provided.is_in_test and (self._can_commit_directly(provided, link) or link.is_blocking != is_in_loop()):
-                self.commit_here = self._commit_alone
+                self._claims_here = True
                 row = await claim_here(key, self._commit_call, suffix)
             else:
                 await read_surroundings(key, provided.fetch, suffix, may_query=True)
@@ -142,6 +143,9 @@ class ManagedTransaction(Transaction):
         finally:
             if not is_kept:
                 await self._leave(RollbackError())
+
+    def find_commit(self) -> Commit | None:
+        return self._commit_alone if self._claims_here else None
 
     async def _commit_alone(self, call: Call, deadline: Deadline) -> Row:
         try:

@@ -8,7 +8,7 @@ from django.core.signals import got_request_exception
 from django.db import connections, transaction
 
 from .._claims.claim import Claim
-from .._claims.key import Key
+from .._claims.key import Commit, Key
 from .._claims.lock import lock_inside
 from .._claims.row import claim_apart, claim_here
 from .._claims.transaction import Ending, Transaction
@@ -58,7 +58,7 @@ class AtomicTransaction(Transaction):
         self._using, self._is_nested, self._connection = using, is_nested, connections[using]
         self._key: Key | None = None
         self._request, self._block = request, ExitStack()
-        self._has_left = self._is_used = self._is_key_inside = self._is_committed = False
+        self._has_left = self._is_used = self._is_key_inside = self._is_committed = self._claims_here = False
 
     def is_blocking(self) -> bool:
         return True
@@ -88,12 +88,15 @@ class AtomicTransaction(Transaction):
             return await (lock_inside(key, self._fetch) if key.may_lock else claim_apart(key))
         link = self._find_link()
         if link and link.is_idle():
-            self.commit_here = self._commit_call
+            self._claims_here = True
             return await claim_here(key, self._commit_call)
         key.close_beside = self._commit_call
         key.may_lock &= not self._is_nested  # a lock would be released before the outer transaction commits
         has_snapshot = next((watch.has_snapshot for watch in connection.execute_wrappers if isinstance(watch, SnapshotWatch)), None)
         return await claim_beside(key, link.fetch if link and has_snapshot else self._fetch, "", has_snapshot)
+
+    def find_commit(self) -> Commit | None:
+        return self._commit_call if self._claims_here else None
 
     async def _commit_call(self, call: Call, deadline: Deadline, role: str | None = None) -> Row:
         link = self._find_link()
