@@ -82,11 +82,17 @@ func IsMarked() bool {
 	return isFound
 }
 
+// maxMarkSize is far more than the size of Mark's machine code, in bytes.
+const maxMarkSize = 1 << 16
+
 // findMark looks for Mark on the calling goroutine's stack. The search is incomplete if the stack is too deep.
 func findMark() (isFound, isComplete bool) {
 	var callers [128]uintptr
 	count, entry := runtime.Callers(2, callers[:]), reflect.ValueOf(Mark).Pointer()
 	return slices.ContainsFunc(callers[:count], func(caller uintptr) bool {
+		if caller < entry || caller > entry+maxMarkSize { // This spares most callers the slower look-up.
+			return false
+		}
 		function := runtime.FuncForPC(caller - 1)
 		return function != nil && function.Entry() == entry
 	}), count < len(callers)
