@@ -12,34 +12,18 @@ import (
 const blocksAnother = `SELECT EXISTS (SELECT FROM pg_catalog.pg_locks
 	WHERE NOT granted AND $1::bigint = ANY (pg_catalog.pg_blocking_pids(pid)))`
 
-// limitOrphan cancels a handler whose client has disconnected, so that a stuck one does not keep its connection and
-// its locks forever. A handler that is only slow may have charged already, so it gets maxLeases to finish. It is
-// cancelled sooner, but not within its first lease, if it holds up other work.
-func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop func()) {
+// cancelIfOrphaned returns a context for the handler, which it cancels if the handler is stuck and its client has
+// disconnected. Such a handler would keep its connection and its locks forever. Call stop when the handler returns.
+//
+// A handler that is only slow may have charged already, so it gets maxLeases to finish. It is cancelled sooner, but not
+// within its first lease, if it holds up other work.
+func (a *Attempt) cancelIfOrphaned(work context.Context) (_ context.Context, stop func()) {
 	work, cancel := context.WithCancelCause(work)
-	returned, lease := make(chan struct{}), a.route.lease
-	var decided atomic.Bool
-	timer := time.AfterFunc(lease, func() {
-		last := time.After((maxLeases - 1) * lease)
-		select {
-		case <-returned:
-			return
-		case <-a.incoming.Context().Done():
-		}
+	returned := make(chan struct{})
+	var decided atomic.Bool // The cancellation and the handler's return each set it, and the first one wins.
+	timer := time.AfterFunc(a.route.lease, func() {
 		ctx := context.WithoutCancel(work)
-		var reason string
-		var seen evidence
-		for wait := time.Duration(0); reason == ""; wait = min(lease/3, a.route.limitProbe()/4) {
-			select {
-			case <-returned:
-				return
-			case <-last:
-				reason = "it has run for ten leases"
-			case <-time.After(wait):
-				runInBackground(ctx, func() { reason = a.findHarm(ctx, &seen) })
-			}
-		}
-		if decided.CompareAndSwap(false, true) {
+		if reason := a.awaitReasonToCancel(ctx, returned); reason != "" && decided.CompareAndSwap(false, true) {
 			cause := errors.New("a handler was cancelled because its client has left and " + reason)
 			slog.ErrorContext(ctx, "payonce: "+cause.Error(), a.label)
 			cancel(cause)
@@ -52,9 +36,33 @@ func (a *Attempt) limitOrphan(work context.Context) (_ context.Context, stop fun
 	}
 }
 
-// limitProbe returns how long one probe waits for a full pool. That is half of a request's wait, so that the requests
-// which are waiting meanwhile get the cancelled handler's connection in time.
-func (s *Route) limitProbe() time.Duration {
+// awaitReasonToCancel starts after the handler's first lease. It waits until the client has left and the handler must
+// be cancelled, and says why. It returns "" if the handler returns first.
+func (a *Attempt) awaitReasonToCancel(ctx context.Context, returned <-chan struct{}) (reason string) {
+	lease := a.route.lease
+	lastLease := time.After((maxLeases - 1) * lease)
+	select {
+	case <-returned:
+		return ""
+	case <-a.incoming.Context().Done():
+	}
+	var seen evidence
+	for pause := time.Duration(0); reason == ""; pause = min(lease/3, a.route.getProbeTimeout()/4) {
+		select {
+		case <-returned:
+			return ""
+		case <-lastLease:
+			return "it has run for ten leases"
+		case <-time.After(pause):
+			runInBackground(ctx, func() { reason = a.findHarm(ctx, &seen) })
+		}
+	}
+	return reason
+}
+
+// getProbeTimeout returns how long one probe waits for a full pool. That is half of a request's wait, so that the
+// requests which are waiting meanwhile get the cancelled handler's connection in time.
+func (s *Route) getProbeTimeout() time.Duration {
 	return min(s.limitPoolWait(), max(s.lease/2, defaultClaimTimeout)) / 2
 }
 
@@ -76,7 +84,7 @@ func (a *attempt) findHarm(ctx context.Context, seen *evidence) string {
 	hadFailed := seen.hasFailedProbe
 	seen.hasFailedProbe = false
 	if _, isFull := s.inspectPool(); isFull { // A pool that is merely busy soon has a connection.
-		ctx, cancel := context.WithTimeout(ctx, s.limitProbe())
+		ctx, cancel := context.WithTimeout(ctx, s.getProbeTimeout())
 		defer cancel()
 		if conn, err := s.connect(ctx); err == nil {
 			conn.release(true)

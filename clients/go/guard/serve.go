@@ -24,7 +24,7 @@ type Attempt struct {
 	// failed means that the handler returned an error or panicked. responded means that the handler had written a response
 	// when it returned.
 	failed, responded bool
-	// wasCancelled means that the guard cancelled the handler's context (see limitOrphan).
+	// wasCancelled means that the guard cancelled the handler's context (see cancelIfOrphaned).
 	wasCancelled bool
 }
 
@@ -35,7 +35,7 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	defer cancel()
 	if a.tx != nil {
 		var stop func()
-		work, stop = a.limitOrphan(work)
+		work, stop = a.cancelIfOrphaned(work)
 		defer stop()
 	}
 	returned := false
