@@ -28,7 +28,7 @@ from .._core.scope import check_scope, list_parts, report_option_errors
 from .._core.threads import Work, drive, is_in_loop, run_in_loop, shield, watch_task
 from .._core.wait import count_pool_share, count_share
 from .._transactions import writes
-from .postponed import PostponedResponse
+from .postponed import PostponedResponse, postpone
 from .routes import count_threads, has_yield
 from .tasks import PostponedTasks
 
@@ -155,12 +155,8 @@ class Exchange:
 
         The application's decorators may alter the returned object. To undo that, `answer` is saved here and later sent in its place.
         """
-        self._answer = self._build_presenter()(answer)
+        self._answer = http.present_response(answer, Request(self._scope).headers, self._html_refusals)
         return _to_starlette(self._answer)
-
-    def _build_presenter(self) -> Callable[[http.Response], http.Response]:
-        headers, html_refusals = Request(self._scope).headers, self._html_refusals
-        return lambda answer: http.present_response(answer, headers, html_refusals)
 
     async def _send_answer(self, answer: http.Response) -> None:
         held, self._held, response = self._held, [], _to_starlette(answer)
@@ -350,55 +346,40 @@ class Exchange:
                 return await attempt.finish(response)
         return None
 
-    def _postpone(self, attempt: Attempt, written: writes.Writes, response: http.Response) -> bool:
-        """Takes over the attempt if middleware has yet to commit all of the handler's writes."""
-        is_open = written.leave_handler()
-        is_settled = not written.has_written or (written.has_committed and not (is_open or written.was_undone))
-        if is_settled or attempt.raised or response.status >= 400:
-            return False
+    def _offer_to_postpone(self, attempt: Attempt, written: writes.Writes, response: http.Response) -> bool:
+        """Reports whether a PostponedResponse has taken the attempt over."""
         endpoint, advice = self._scope.get("endpoint"), self.advice
-        get_exchange = ref(self)  # its scope would keep a session that the application leaves to the garbage collector
-        present = self._build_presenter()
+        watch = self._scope.get("payonce.outermost") if self in self._scope.get("payonce", {}).values() else None
 
         def warn() -> None:
             attempt.warn_about_late_commit(advice, name_handler(endpoint) if endpoint else "")
 
-        async def finish(is_lost: bool) -> Response | None:
-            written.on_late_commit = bool if is_lost else warn
-            if written.has_tried_commit and not (is_lost or written.has_committed):
-                warn()  # the commit has failed, but the client gets a success
-            other, exchange = await attempt.finish(response, is_lost), get_exchange()
-            if other and exchange and exchange.tasks:
+        self._postponed = postpone(attempt, written, response, watch, warn, self._build_replacer())
+        if self._postponed:
+            self.attempt, self._held = None, []
+        return bool(self._postponed)
+
+    def _build_replacer(self) -> Callable[[http.Response], Response]:
+        """Returns a function that prepares a response to send instead of the handler's, and drops the handler's tasks.
+
+        It does not hold the exchange, whose scope would keep a session that the application leaves to the collector.
+        """
+        get_exchange, headers, html_refusals = ref(self), Request(self._scope).headers, self._html_refusals
+
+        def replace(other: http.Response) -> Response:
+            if (exchange := get_exchange()) and exchange.tasks:
                 exchange.tasks.discard()
-            return _to_starlette(present(other)) if other else None
+            return _to_starlette(http.present_response(other, headers, html_refusals))
 
-        watch = self._scope.get("payonce.outermost") if self in self._scope.get("payonce", {}).values() else None
-        # A crash between the commit and the storing leaves the key in doubt. Recovering it would write the rows twice.
-        is_recoverable = attempt.key and attempt.key.is_recoverable
-        can_wait = watch and not (watch.is_over or watch.postponed or written.has_committed or is_recoverable)
-        # A timeout may have rolled the writes back under the handler. The client then gets an error, or has had one.
-        if not (watch and can_wait and (watch.status >= 400 if watch.status else is_open or written.was_undone)):
-            written.on_late_commit = warn
-            if written.was_undone:
-                warn()
-            return False
-        self.attempt, self._held = None, []
-        written.on_late_commit = lambda: warn() if written.has_committed else None  # for a second session
-        self._postponed = watch.postponed = PostponedResponse(written, response.status, finish)
-        return True
-
-    def _replace_response(self, other: http.Response) -> Response:
-        if self.tasks:
-            self.tasks.discard()
-        return _to_starlette(self._build_presenter()(other))
+        return replace
 
     async def _respond(self, send: Send) -> None:
         start, body = self._held[0], b"".join([part.get("body", b"") for part in self._held])
         start["headers"] = list(start.get("headers", ()))
         response = http.Response(int(start["status"]), _decode_headers(start["headers"]), body)
-        is_postponed = self.attempt and self._writes and self._postpone(self.attempt, self._writes, response)
+        is_postponed = self.attempt and self._writes and self._offer_to_postpone(self.attempt, self._writes, response)
         if not is_postponed and (other := await self._finish(response)):
-            await self._replace_response(other)(self._scope, self._receive, send)
+            await self._build_replacer()(other)(self._scope, self._receive, send)
         else:
             self._has_sent_response = True
             await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})

@@ -1,17 +1,58 @@
-"""Postpones storing a response while all of the handler's writes wait for middleware to commit them."""
+"""Decides whether to postpone storing a response until middleware commits the handler's writes, and does so."""
 
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 from starlette.responses import Response
 from starlette.types import Message, Send
 
+from .._claims.attempt import Attempt
+from .._core import http
 from .._core.threads import find_loop, shield, spawn
 from .._postgres.deadline import FINISH_TIMEOUT
 from .._transactions.writes import Writes
 
+if TYPE_CHECKING:
+    from .error_watch import ErrorWatch
+
 _POLL_INTERVAL = 0.02
+
+
+def postpone(
+    attempt: Attempt, writes: Writes, response: http.Response, watch: "ErrorWatch | None",
+    warn: Callable[[], None], replace: Callable[[http.Response], Response],
+) -> "PostponedResponse | None":
+    """Takes over the attempt if middleware has yet to commit all of the handler's writes. Otherwise it returns None.
+
+    watch sees what the client gets after all middleware. warn logs that the response is stored before a commit.
+    replace prepares a response that must be sent instead of the handler's.
+    """
+    is_open = writes.leave_handler()
+    is_settled = not writes.has_written or (writes.has_committed and not (is_open or writes.was_undone))
+    if is_settled or attempt.raised or response.status >= 400:
+        return None
+    # A crash between the commit and the storing leaves the key in doubt. Recovering it would write the rows twice.
+    is_recoverable = attempt.key and attempt.key.is_recoverable
+    can_wait = watch and not (watch.is_over or watch.postponed or writes.has_committed or is_recoverable)
+    # A timeout may have rolled the writes back under the handler. The client then gets an error, or has had one.
+    if not (watch and can_wait and (watch.status >= 400 if watch.status else is_open or writes.was_undone)):
+        writes.on_late_commit = warn
+        if writes.was_undone:
+            warn()
+        return None
+
+    async def finish(is_lost: bool) -> Response | None:
+        writes.on_late_commit = bool if is_lost else warn
+        if writes.has_tried_commit and not (is_lost or writes.has_committed):
+            warn()  # the commit has failed, but the client gets a success
+        other = await attempt.finish(response, is_lost)
+        return replace(other) if other else None
+
+    writes.on_late_commit = lambda: warn() if writes.has_committed else None  # for a second session
+    watch.postponed = PostponedResponse(writes, response.status, finish)
+    return watch.postponed
 
 
 class PostponedResponse:
