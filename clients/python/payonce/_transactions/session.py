@@ -41,22 +41,36 @@ class SessionTransaction(Transaction, Watcher):
 
     _claim: Claim
 
+    # What the handler has done with the session.
+    _is_in_test = False  # the session runs inside a test's transaction, which it cannot commit
+    _has_begun = False  # the session has begun a transaction, before the handler or in it
+    _is_used = False  # the handler has sent a statement, changed an object, or failed to get a connection
+    _has_left = False  # the handler has returned or raised
+    _final: Any = None  # the transaction that was open at that moment
+    _must_close = False  # the guard must close the session, in place of its dependency or after an error
+
+    # The session's current transaction. _forget_commit resets the first three when it ends.
+    _is_connected = False  # it has a connection
+    _may_commit = False  # the guard has allowed its commit
+    _is_committed = False  # SQLAlchemy has reported its commit
+    _has_late_statement = False  # a statement has run since the guard began its own commit
+
+    # Whether middleware has undone the handler's work, as a timeout does (see note_undoing).
+    _first_write: Any = None  # the transaction or savepoint of the first write that is uncommitted
+    _is_first_write = False  # the latest statement is that write
+    _was_undone = False  # a write or a change is lost, so the guard must not commit
+
     def __init__(self, session: Any, is_dependency: bool) -> None:
         self._given, self._is_dependency = unwrap_session(session), is_dependency
-        self._session = getattr(self._given, "sync_session", self._given)
+        self._session = getattr(self._given, "sync_session", self._given)  # an AsyncSession's events come from this one
         self._is_async = self._given is not self._session
         self._checkout = Checkout(self._session, self._is_async)
-        self._postponed: list[tuple[Any, str]] = []
-        self._watched: list[Any] = []
-        self._open: dict[Any, CommitWatch] = {}  # watches each connection's current transaction
-        self._pending_before: set[int] = set()
-        self._final: Any = None  # the transaction that was open when the handler returned
-        self._unconnected: list[Any] = []  # the transactions whose checkout would be the handler's first
-        self._is_connected = self._may_commit = self._must_close = self._has_left = False
-        self._is_used = self._is_nested = self._has_begun = self._has_late_statement = self._is_committed = False
-        self._first_write: Any = None  # the transaction or savepoint of the first write that is uncommitted
-        self._is_first_write = self._was_undone = False
+        self._pending_before: set[int] = set()  # the IDs of the objects that had changes before the handler
         self._loaded: list[Any] = []  # the objects that middleware may have detached since the last write
+        self._open: dict[Any, CommitWatch] = {}  # watches each connection's current transaction
+        self._watched: list[Any] = []  # the connections whose events come here
+        self._unconnected: list[Any] = []  # the transactions whose checkout would be the handler's first
+        self._postponed: list[tuple[Any, str]] = []  # each object and method that leave has replaced
 
     async def _run(self, work: Callable[[], T]) -> T:
         return await run_sync(self._is_async, work)
@@ -101,7 +115,9 @@ class SessionTransaction(Transaction, Watcher):
         if is_plain:
             use_engine(key, bind.engine)
         remaining = key.deadline.get_remaining()
-        connection, give_back = (held, int) if held else borrow_connection(session, bind, self._has_begin_listeners(bind))
+        connection, give_back = held, None
+        if not held:
+            connection, give_back = borrow_connection(session, bind, self._has_begin_listeners(bind))
         key.deadline.set_remaining(remaining)
         try:
             suffix = self.note_translation(describe_translation(session, connection))
@@ -115,7 +131,8 @@ class SessionTransaction(Transaction, Watcher):
                 return self._wait(claim_beside(key, fetch, suffix, is_snapshot_taken))
             self._wait(read_surroundings(key, fetch, suffix, is_in_test or bool(is_snapshot_taken)))
         finally:
-            give_back()
+            if give_back:
+                give_back()
         is_inside = is_in_test and key.may_lock
         return self._wait(lock_inside(key, self._build_fetch(bind)) if is_inside else claim_apart(key))
 
@@ -132,11 +149,11 @@ class SessionTransaction(Transaction, Watcher):
         self._require_session()
         session = self._session
         self._claim, claim.tx = claim, self._given
-        self._is_nested, self._has_begun = is_nested(session), session.in_transaction()
+        self._is_in_test, self._has_begun = is_nested(session), session.in_transaction()
         self._pending_before = self._list_pending() if self._has_begun else set()
-        self.closing_state = "open" if self._is_nested else "committing"
+        self.closing_state = "open" if self._is_in_test else "committing"
         if self._has_begun and (connection := find_connection(session, session.get_bind())):
-            if self._is_nested:
+            if self._is_in_test:
                 await self._run(lambda: self._note_connection(None, connection))
             else:
                 self._note_connection(None, connection)
@@ -168,7 +185,7 @@ class SessionTransaction(Transaction, Watcher):
         pooled = connection.connection
         if getattr(pooled, "autocommit", False) is True:  # compare with True, because SQLite's default is -1
             raise TypeError("transaction= needs a session with transactions, but its isolation level is AUTOCOMMIT")
-        if self._is_nested:
+        if self._is_in_test:
             protect_outer_transaction(self._session, connection)
         if connection not in self._open:  # this event also fires for a savepoint
             self._open[connection] = CommitWatch(find_link(connection), pooled)
@@ -272,7 +289,7 @@ class SessionTransaction(Transaction, Watcher):
     async def commit(self, close: Call | None) -> Ending:
         self._stop_postponing()
         had_work = self._final or self._was_undone
-        if not (had_work or self._is_nested or self._session.in_transaction() or self._list_pending()):
+        if not (had_work or self._is_in_test or self._session.in_transaction() or self._list_pending()):
             self._detach()
             return Ending.NEEDLESS
         return await self._run(lambda: self._commit(close))
@@ -299,7 +316,7 @@ class SessionTransaction(Transaction, Watcher):
                 # Normally return Ending.REPORTED, so that the guard verifies the commit on another connection. But an application's test
                 # may have nested the session in its own transaction, which still locks the key's row. The other connection would wait for
                 # that lock, so in that case return Ending.CONFIRMED, which skips the check.
-                return Ending.CONFIRMED if self._is_nested else Ending.REPORTED
+                return Ending.CONFIRMED if self._is_in_test else Ending.REPORTED
             with link.watch_standby() as warnings:
                 if close and is_together:
                     self._open.clear()
@@ -331,7 +348,7 @@ class SessionTransaction(Transaction, Watcher):
         self._is_committed = True
 
     def _find_final_link(self) -> Link | None:
-        if self._is_nested or not has_plain_bind(self._session):
+        if self._is_in_test or not has_plain_bind(self._session):
             return None
         connection = find_connection(self._session, self._session.bind) or self._session.connection()
         self._check_driver(connection)
