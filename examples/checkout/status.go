@@ -98,7 +98,7 @@ func (s shop) describeExtras(ctx context.Context, orderID string, own offer) str
 		Refunds []refund `json:"refunds"`
 	}
 	if err := s.payonce.get(ctx, "/v1/refunds?order_id="+url.QueryEscape(orderID), &page); err != nil {
-		log.Printf("list the refunds of order %q: %v", orderID, err)
+		log.Print("list an order's refunds: ", err)
 	}
 	for _, charge := range own.Extras {
 		if !slices.Contains(page.Refunds, refund{charge, "succeeded", own.Amount}) {

@@ -64,6 +64,7 @@ func scan(t *testing.T, screenshot []byte) string {
 	require.NoError(t, os.WriteFile(file, screenshot, 0o600))
 	zbar, err := exec.LookPath("zbarimg")
 	require.NoError(t, err, "install it: scripts/install-test-needs.sh")
-	text, _ := exec.CommandContext(t.Context(), zbar, "--quiet", "--raw", "--nodbus", file).Output() // fails without a code
+	// zbarimg fails if it finds no code.
+	text, _ := exec.CommandContext(t.Context(), zbar, "--quiet", "--raw", "--nodbus", file).Output()
 	return strings.TrimSpace(string(text))
 }
