@@ -113,7 +113,10 @@ func (w *world) settleFulfilment() {
 	}
 	w.recordLostTransfers(nil)
 	w.awaitRest()
-	if w.readStatements || slices.ContainsFunc(w.orders, func(o *order) bool { return w.findUnfulfilled(o) != nil }) {
+	// If a successful refund fails later and its webhook is lost, only a statement shows that.
+	hasUnreportedFailure := slices.ContainsFunc(w.trades, func(t *trade) bool { return t.Bounced && !w.isReported(t) })
+	if w.readStatements || hasUnreportedFailure ||
+		slices.ContainsFunc(w.orders, func(o *order) bool { return w.findUnfulfilled(o) != nil }) {
 		w.wait(5 * day)
 		w.importStatements(in.shops[0])
 		w.wait(time.Minute)

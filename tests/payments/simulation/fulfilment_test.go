@@ -25,10 +25,13 @@ func TestFulfilment(t *testing.T) {
 
 // In this history, staff record a repayment in place of a refusal's rejected refund, and reverse it.
 func TestRegressionSeedsOfFulfilment(t *testing.T) {
-	l, h := newLab(t), newFulfilmentHistory(152000448)
-	got := l.run(h)
-	for signature := range got.violations {
-		report(t, l, h, got, signature)
+	l := newLab(t)
+	for _, seed := range []uint64{152000448, 171001074} {
+		h := newFulfilmentHistory(seed)
+		got := l.run(h)
+		for signature := range got.violations {
+			report(t, l, h, got, signature)
+		}
 	}
 }
 
