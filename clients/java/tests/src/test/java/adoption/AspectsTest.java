@@ -6,6 +6,7 @@ import io.github.payonce.spring.SkippedCallException;
 import jakarta.servlet.http.HttpServletResponse;
 import java.util.ArrayList;
 import java.util.List;
+import org.aopalliance.intercept.MethodInterceptor;
 import org.aspectj.lang.ProceedingJoinPoint;
 import org.aspectj.lang.annotation.After;
 import org.aspectj.lang.annotation.AfterReturning;
@@ -14,8 +15,14 @@ import org.aspectj.lang.annotation.Around;
 import org.aspectj.lang.annotation.Aspect;
 import org.aspectj.lang.annotation.Before;
 import org.junit.jupiter.api.Test;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.context.annotation.Bean;
 import org.springframework.http.ResponseEntity;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.mock.web.MockHttpServletResponse;
+import org.springframework.transaction.TransactionManager;
+import org.springframework.transaction.interceptor.MatchAlwaysTransactionAttributeSource;
+import org.springframework.transaction.interceptor.TransactionInterceptor;
 
 /**
  * The application's own aspects still run when the guard replays or rejects a request, and so does their cleanup. They
@@ -51,10 +58,33 @@ class AspectsTest {
         });
     }
 
+    @Test
+    void callsATransactionalProxyWithoutATarget() {
+        Database database = Database.createWithGuard();
+        Application.prepare(OrdersInAdvice.class, database.listProperties("spring.datasource")).run(context -> {
+            new Client(context).expect("/orders", "k", "tea", "201", "201 replay");
+            assertThat(database.count("orders")).isEqualTo(1);
+        });
+    }
+
     private static void expect(Client client, String key, String item, String summary, String... seen) throws Exception {
         SEEN.clear();
         client.expect("/orders", key, item, summary);
         assertThat(SEEN).as(summary).containsExactly(seen);
+    }
+
+    /** Implements an interface with advice alone, as a library of declarative repositories may. */
+    static class OrdersInAdvice {
+        @Bean
+        static Orders orders(TransactionManager manager, JdbcTemplate jdbc) {
+            ProxyFactory proxy = new ProxyFactory(Orders.class,
+                new TransactionInterceptor(manager, new MatchAlwaysTransactionAttributeSource()));
+            proxy.addAdvice((MethodInterceptor) call -> {
+                new OrdersInTable(jdbc).add((String) call.getArguments()[0]);
+                return null;
+            });
+            return (Orders) proxy.getProxy();
+        }
     }
 
     @Aspect

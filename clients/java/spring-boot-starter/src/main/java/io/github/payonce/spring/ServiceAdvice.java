@@ -53,7 +53,9 @@ record ServiceAdvice(TransactionAttributeSource attributes) implements MethodInt
         if (transaction == null) {
             return invocation.proceed();
         }
-        TransactionDefinition wanted = attributes.getTransactionAttribute(invocation.getMethod(), AopUtils.getTargetClass(invocation.getThis()));
+        Object target = invocation.getThis(); // It is null if the proxy's own advice implements the method.
+        Class<?> type = target == null ? null : AopUtils.getTargetClass(target);
+        TransactionDefinition wanted = attributes.getTransactionAttribute(invocation.getMethod(), type);
         return wanted == null ? invocation.proceed() : transaction.runService(invocation, wanted);
     }
 
