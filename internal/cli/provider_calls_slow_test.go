@@ -70,7 +70,10 @@ func listProviderCalls() []providerCall {
 	}
 	return []providerCall{{
 		"console: ask about a charge", `GET /v3/pay/`, (*staffDesk).payUnnoticed, (*staffDesk).askNow,
-		[3]string{`response is recorded.*Paid ¥10`, `still has to pay|can still pay`, `gave no result.*Not known yet`},
+		[3]string{
+			`response is recorded.*Paid ¥10`, `still has to pay|can still pay|has not paid`,
+			`gave no result.*Not known yet.*Nobody knows yet whether the buyer paid`,
+		},
 		isPaid, isUnknown, isUnknown, false,
 	}, {
 		"console: ask about a refund", refundCalls, (*staffDesk).refundUnnoticed, (*staffDesk).askNow,

@@ -184,6 +184,8 @@ func (v *visit) openWork(order operator.Order) []openWork {
 		case "pending":
 			if m.Submitted {
 				name += "_submitted"
+			} else if m.Kind == "charge" && m.StalledSince != nil { // the buyer may have paid since the last result
+				name += "_in_doubt"
 			}
 		case "in_doubt", "processing":
 			name += "_in_doubt"
