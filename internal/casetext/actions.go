@@ -108,9 +108,10 @@ var (
 	// repayInsteadOfRefund and findEarlierRefund replace the advice to retry a refund when the provider would refuse
 	// the retry too.
 	repayInsteadOfRefund = i18n.Text{
-		"Do not retry this refund: {provider} can never make it. Check in {portal} that the buyer has not got this money since, by a refund or a dispute.\n" +
+		"Do not retry this refund: {provider} can never make it. " +
+			"Check in {portal} that the buyer has not already got this money, by another refund or a dispute.\n" +
 			"Pay the buyer in another way, such as by bank transfer.\nRecord that repayment on the order, which closes this case.",
-		"请勿重试：{provider}已无法完成这笔退款。请先在{portal}确认买家此后未通过退款或拒付收回这笔款项。\n" +
+		"请勿重试：{provider}已无法完成这笔退款。请先在{portal}确认买家尚未通过其他退款或拒付收回这笔款项。\n" +
 			"通过其他方式退款给买家，例如银行转账。\n在订单中登记这笔线下退款，本事项随后会自动关闭。",
 	}
 	findEarlierRefund = i18n.Text{

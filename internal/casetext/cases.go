@@ -144,12 +144,17 @@ var cases = map[string]advice{
 	"refund_failed": {
 		i18n.Text{"Refund did not arrive", "退款未到账"},
 		i18n.Text{
-			"The buyer was promised a refund[ of {amount}] and did not get it.[ {why}]",
-			"已承诺给买家的退款[{amount}]未能到账。[{why}]",
+			"The buyer was promised a refund[ of {amount}], but that refund failed.[ {why}]",
+			"已承诺给买家的退款[{amount}]未成功。[{why}]",
 		},
 		i18n.Text{
-			"Check in {portal} that the buyer has not got this money since, by a refund or a dispute.\nRefund the same amount again in the console, or through the API with the same refund_id. If the buyer's card or account no longer exists, pay by bank transfer instead, and record that repayment on the order. Either closes this case.",
-			"请先在{portal}确认买家此后未通过退款或拒付收回这笔款项。\n在控制台按原金额重新退款，或通过 API 使用同一个 refund_id 重试。若买家的银行卡或账户已失效，请改用银行转账，并在订单中登记这笔线下退款。本事项随后会自动关闭。",
+			"Check in {portal} that the buyer has not already got this money, by another refund or a dispute.\n" +
+				"Refund the same amount again in the console, or through the API with the same refund_id. " +
+				"If the buyer's card or account no longer exists, pay by bank transfer instead, " +
+				"and record that repayment on the order. Either closes this case.",
+			"请先在{portal}确认买家尚未通过其他退款或拒付收回这笔款项。\n" +
+				"在控制台按原金额重新退款，或通过 API 使用同一个 refund_id 重试。" +
+				"若买家的银行卡或账户已失效，请改用银行转账，并在订单中登记这笔线下退款。本事项随后会自动关闭。",
 		},
 	},
 	"refund_failed/repayment": {

@@ -64,6 +64,20 @@ func TestSeveralStepsAreNumberedInBothLanguages(t *testing.T) {
 	require.Equal(t, "1. "+failed.Steps[0]+" 2. "+failed.Steps[1], failed.ToDo)
 }
 
+// A refund can fail because of an earlier one in the dashboard, and not every provider has a code for that.
+func TestAFailedRefundSendsStaffToLookForAnEarlierOne(t *testing.T) {
+	t.Parallel()
+	for provider, code := range map[string]string{
+		"wechat": "INVALID_REQUEST", "stripe": "invalid_request_error", "alipay": "ACQ.TRADE_HAS_FINISHED", "2c2p": "49",
+	} {
+		failed := casetext.Case{Kind: "refund_failed", Provider: provider, Detail: map[string]any{"failure_code": code}}
+		english := casetext.Describe(i18n.Locale{}, failed)
+		require.Contains(t, english.Happened, "that refund failed", provider)
+		require.Regexp(t, `already.*by another refund`, english.ToDo, provider)
+		require.NotContains(t, casetext.Describe(i18n.Locale{Language: i18n.Chinese}, failed).ToDo, "此后", provider)
+	}
+}
+
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
 func requireExplained[Reason comparable](

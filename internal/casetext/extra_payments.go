@@ -39,9 +39,9 @@ func (c Case) rulesOutExtraRefund() bool {
 var (
 	repayRejectedExtra = i18n.Text{
 		"Do not retry the refund. {why} " +
-			"Check in {portal} that the buyer has not got this payment[ {trade_no}] back since.\n" +
+			"Check in {portal} that the buyer has not already got this payment[ {trade_no}] back.\n" +
 			"If not, pay {left} by bank transfer. Do not record that transfer on the order.\nClose this case.",
-		"请勿重试退款。{why}请先在{portal}确认买家此后未收回该笔付款[（交易号{trade_no}）]。\n" +
+		"请勿重试退款。{why}请先在{portal}确认买家尚未收回该笔付款[（交易号{trade_no}）]。\n" +
 			"如未收回，请通过银行转账支付{left}。请勿在订单上登记这笔转账。\n关闭本事项。",
 	}
 	lookUpRejectedExtra = i18n.Text{

@@ -120,6 +120,7 @@ func TestRefundFaultsBeforeTheMoneyMoved(t *testing.T) {
 	got = h.post("/v1/refunds", "rk2", refundBody("order-1", "r2", 300))
 	require.Equal(t, http.StatusPaymentRequired, got.status, got.body)
 	require.Equal(t, "refund_declined", got.field(t, "code"))
+	require.Contains(t, got.field(t, "detail"), "This refund moved no money", "a dashboard refund may have")
 	require.True(t, h.post("/v1/refunds", "rk2", refundBody("order-1", "r2", 300)).replayed())
 	count, _ := h.refunds("order-1")
 	require.Equal(t, 1, count)
