@@ -26,6 +26,9 @@ func Ready(ctx context.Context, db DB) error {
 	case err != nil:
 		return fmt.Errorf("call the guard: %w", err)
 	case readOnly:
+		// This error makes a pool look for a host that takes writes. An unready server gets no request that could cause
+		// it, and behind PgBouncer it may never see the host announce that it is read-only.
+		_ = db.QueryRow(ctx, `DO 'BEGIN RAISE read_only_sql_transaction; END'`).Scan()
 		return errReadOnly
 	case !hasStandby:
 		return nil

@@ -21,6 +21,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/database/postgres"
+	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/rig/relay"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
@@ -142,6 +143,33 @@ func TestAStaleAnnouncementIsIgnored(t *testing.T) {
 	}
 	require.EqualValues(t, 4, pool.Stat().NewConnsCount(), "the pool keeps its connections")
 	require.Equal(t, tried, silent.connections.Load(), "the host that takes writes is remembered")
+}
+
+// A host becomes read-only again behind a PgBouncer that has announced so all along, and only probes come.
+func TestAnUnreadyPoolBehindAPoolerLooksForAnotherHost(t *testing.T) {
+	t.Parallel()
+	db := pgtest.New(t)
+	owner, other := db.Conn(t), startHost(t, db, func() {})
+	pooler, err := pgx.ParseConfig(db.URL)
+	require.NoError(t, err)
+	setReadOnly := func(value string) {
+		pgtest.RunScript(t, owner, "ALTER DATABASE "+pooler.Database+" SET default_transaction_read_only = "+value)
+		pgtest.RunScript(t, owner, `SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
+			WHERE datname = current_database() AND pid <> pg_backend_pid()`)
+	}
+	setReadOnly("on")
+	pgtest.PgBouncer(t, pooler, "")
+	setReadOnly("off")
+	host, port, _ := strings.Cut(other.Address(), ":")
+	pool := openServerPool(t, fmt.Sprintf("host=%s,%s port=%d,%s dbname=%s user=%s default_query_exec_mode=exec",
+		pooler.Host, host, pooler.Port, port, pooler.Database, pooler.User), func(*pgxpool.Config) {})
+	require.NoError(t, guard.Ready(soon(t), pool))
+
+	setReadOnly("on")
+	tried := other.connections.Load()
+	require.Eventually(t, func() bool {
+		return guard.Ready(t.Context(), pool) != nil && other.connections.Load() > tried
+	}, 30*time.Second, 20*time.Millisecond)
 }
 
 func TestAFullPoolGetsPastAHostThatWasSwitchedOff(t *testing.T) {
