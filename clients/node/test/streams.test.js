@@ -98,17 +98,30 @@ for (const [name, openStream] of Object.entries(openers)) {
   })
 }
 
-test('a query object with a callback keeps the getters of its class', async (t) => {
-  class Insert {
-    constructor (key, callback) { Object.assign(this, { values: [key], callback }) }
-    get text () { return 'INSERT INTO purchases (order_id) VALUES ($1)' }
-  }
-  await expectOneRow(t, layers.pg, async (db, key) => {
-    const client = await db.connect()
-    await new Promise((resolve, reject) => client.query(new Insert(key, (error) => error ? reject(error) : resolve())))
-    client.release()
+const INSERT = 'INSERT INTO purchases (order_id) VALUES ($1)'
+
+class Insert {
+  #text = INSERT
+  constructor (key, callback) { Object.assign(this, { values: [key], callback }) }
+  get text () { return this.#text }
+}
+
+const queryArguments = {
+  'takes its text from a private field': (key, callback) => [new Insert(key, callback)],
+  'is frozen': (key, callback) => [Object.freeze({ text: INSERT, values: [], callback }), [key]]
+}
+
+for (const [trait, listArguments] of Object.entries(queryArguments)) {
+  test(`a query object with a callback runs if it ${trait}`, async (t) => {
+    await expectOneRow(t, layers.pg, async (db, key) => {
+      const client = await db.connect()
+      await new Promise((resolve, reject) => {
+        client.query(...listArguments(key, (error) => error ? reject(error) : resolve()))
+      })
+      client.release()
+    })
   })
-})
+}
 
 test('a prepared statement runs again without its text', async (t) => {
   await expectOneRow(t, layers.pg, async (db, key) => {

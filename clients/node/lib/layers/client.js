@@ -15,11 +15,6 @@ const ORM_SAVEPOINT = /^(?:(release )|(rollback to ))?savepoint (?:trx|sp|typeor
 const BEHIND_STREAM = 'a statement has waited 10 seconds behind an open cursor or stream, because the handler has ' +
   'one connection; read the stream to its end before the next query'
 
-/** @type {(config: object) => object} Copies a query object with its class, whose getters may supply the text. */
-const dropCallback = (config) => Object.create(Object.getPrototypeOf(config), {
-  ...Object.getOwnPropertyDescriptors(config), callback: { value: undefined, writable: true }
-})
-
 /** @type {(command: string) => () => object} */
 const describeCommand = (command) => () => ({ command, rowCount: null, rows: [], fields: [] })
 
@@ -64,8 +59,8 @@ class JoinedClient {
     const callback = typeof rest.at(-1) === 'function' ? rest.pop() : config?.callback
     const text = typeof config === 'string' ? config : config?.text
     this.#transaction.noteStatement(text ?? '')
-    /** @type {(client: PoolClient) => Promise<any>} */
-    const send = (client) => client.query(config?.callback ? dropCallback(config) : config, rest[0])
+    /** @type {(client: PoolClient) => Promise<any>} The copy names the text, because a class's getter may supply it. */
+    const send = (client) => client.query(config?.callback ? { ...config, text, callback: undefined } : config, rest[0])
     // Background work that fails in every pass must not keep the order from being recorded.
     const isBackground = this.#transaction.isPastSettle && this.#isPooled && this.#stack.length === 0
     const result = this.#control(text ?? '') ?? this.#submit(text, isBackground ? isolateFailure(send) : send)
