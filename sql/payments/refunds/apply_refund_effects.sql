@@ -10,6 +10,7 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     v_before text := p_before.status::text;
+    v_now    timestamptz := clock_timestamp();
 BEGIN
     IF (p_after.status, p_after.failure_kind) IS DISTINCT FROM (p_before.status, p_before.failure_kind) AND p_after.status <> 'in_doubt' THEN
         IF p_before.status = 'failed' AND p_after.status <> 'failed' AND p_before.origin IN ('client', 'automatic')
@@ -34,12 +35,12 @@ BEGIN
     IF p_evidence.undelivered AND p_after.status = 'pending' THEN
         PERFORM payments.open_refund_case(p_refund => p_after, p_kind => 'refund_undelivered', p_code => p_evidence.code);
     END IF;
-    IF p_before.status = 'pending' AND p_before.updated_at < clock_timestamp() - interval '7 days' THEN
+    IF p_before.status = 'pending' AND p_before.updated_at < v_now - interval '7 days' THEN
         -- A provider can report a refund as pending for weeks, for example until the merchant adds funds. Such a refund
         -- is not stalled, so update_stuck_case leaves it alone. updated_at is when the refund became pending.
         IF p_after.status <> 'pending' THEN
             UPDATE payments.cases AS c
-               SET resolved_at = clock_timestamp()
+               SET resolved_at = v_now
              WHERE c.merchant = p_after.merchant AND c.order_id = p_after.order_id AND c.kind = 'refund_stuck'
                AND c.event_key = p_after.movement_id || '#pending' AND c.resolved_at IS NULL;
         ELSIF p_after.stalled_since IS NULL AND p_after.request_state <> 'unsent' THEN
