@@ -130,7 +130,7 @@ func IsUnsent(err error) bool {
 	if _, ok := errors.AsType[unsent](err); ok || errors.Is(err, ErrBusy) {
 		return true
 	}
-	// With the simple protocol, pgx also reports "conn closed", and calls it safe to retry, after it has sent the call.
+	// pgx can report "conn closed" both before and after it has sent a call, so that counts as sent.
 	return pgconn.SafeToRetry(err) && !errors.Is(err, pgconn.ErrConnClosed)
 }
 

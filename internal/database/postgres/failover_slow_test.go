@@ -4,7 +4,6 @@ package postgres_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -15,7 +14,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
@@ -311,6 +309,5 @@ func TestACallWhoseResponseIsLostCountsAsSent(t *testing.T) {
 		err = postgres.NewBounded(pool, time.Minute).QueryRow(t.Context(), sql, 1).Scan(nil)
 		require.Error(t, err, mode)
 		require.False(t, postgres.IsUnsent(err), "%s: %v", mode, err)
-		require.Equal(t, mode == "simple_protocol", errors.Is(err, pgconn.ErrConnClosed), "%s: %v", mode, err)
 	}
 }
