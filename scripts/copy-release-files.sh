@@ -4,7 +4,8 @@
 set -euo pipefail
 folder=$(cd "$1" && pwd)
 cd "$(dirname "$0")/.."
-tar --exclude '*.go' --exclude '*_test.yaml' --exclude debian-packages.txt --exclude docs/site -cf - \
+tar --exclude '*.go' --exclude '*_test.yaml' --exclude debian-packages.txt --exclude docs/site \
+    --exclude testdata -cf - \
     LICENSE CHANGELOG.md SECURITY.md docs deploy \
     clients/guard.sql clients/*/README*.md clients/*/docs internal/api/openapi.yaml | tar -xf - -C "$folder"
 
