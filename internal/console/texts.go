@@ -173,7 +173,7 @@ var texts = map[string]i18n.Text{
 	"done.case_gone":       {"There is no such case. Nothing was changed.", "没有该事项。没有任何更改。"},
 
 	"merchant_choose":          {"Several merchants have an order with this ID. Choose one.", "多个商户都有此订单号，请选择商户。"},
-	"webhooks":                 {"Webhooks to the shop", "商户通知"},
+	"webhooks":                 {"Webhooks to the shop", "商户 Webhook"},
 	"webhook_attempts":         {"Attempts", "投递次数"},
 	"webhook_result":           {"Last result", "最近结果"},
 	"webhook_resend":           {"Resend", "重新发送"},

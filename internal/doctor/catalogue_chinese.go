@@ -229,7 +229,7 @@ var chinese = map[Code]Translation{
 		startReconcilerInChinese,
 	},
 	OutboxBacklog: {
-		"商户通知积压", "您的店铺收不到订单支付、退款和待处理事项的通知。",
+		"商户 Webhook 积压", "您的店铺收不到订单支付、退款和待处理事项的通知。",
 		"`payonce events list` 会显示商户和最近的结果。请配置返回 2xx 的接收地址，或轮询 /v1/events：见 docs/webhooks.md。",
 	},
 	PublicKeyValid: {

@@ -79,7 +79,7 @@ var events = map[string]eventText{
 	"operator_record_repayment":  {i18n.Text{"{actor} recorded a repayment of {amount} outside {provider}[: {reason}].", "{actor}登记了一笔未经{provider}的线下退款{amount}[：{reason}]。"}, Good},
 	"operator_reverse_repayment": {i18n.Text{"{actor} reversed the recorded repayment of {amount}[: {reason}].", "{actor}撤销了已登记的线下退款{amount}[：{reason}]。"}, Bad},
 	"operator_release":           {i18n.Text{"{actor} recorded that no money had moved[: {reason}].", "{actor}确认未发生资金变动[：{reason}]。"}, Calm},
-	"operator_resend":            {i18n.Text{"{actor} resent a webhook to the shop.", "{actor}重新发送了商户通知。"}, Calm},
+	"operator_resend":            {i18n.Text{"{actor} resent a webhook to the shop.", "{actor}重新发送了商户 Webhook。"}, Calm},
 	"operator_resolve":           {i18n.Text{"{actor} recorded the outcome[: {reason}].", "{actor}手动登记了结果[：{reason}]。"}, Calm},
 	"operator_resolve_case":      {i18n.Text{"{actor} closed the case “{title}”[: {reason}].", "{actor}处理了事项“{title}”[：{reason}]。"}, Good},
 
