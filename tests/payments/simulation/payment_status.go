@@ -54,9 +54,10 @@ func (w *world) checkFinalStatuses(in *installation) {
 		}
 		var kept int64
 		for _, t := range o.payments() {
-			// A case that names no order, or another one, cannot change this order's status.
+			// If payonce cannot tell whose payment it is, its case names another order or merchant, or none.
 			if !slices.ContainsFunc(cases, func(c ledger.Case) bool {
-				return c.ResolvedAt == nil && c.Detail.TradeNo == t.TradeNo && c.OrderID != o.id
+				isElsewhere := c.OrderID != o.id || c.Merchant != got.Merchant
+				return c.ResolvedAt == nil && c.Detail.TradeNo == t.TradeNo && isElsewhere
 			}) {
 				kept += t.Kept() - t.transferred
 			}
