@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"slices"
 	"time"
 
@@ -131,13 +130,9 @@ func newPing(name string, conn *pgx.Conn) *load.Op {
 
 // measureDistantSQL times the routes of sqlDuels, and the round trip that they had.
 func measureDistantSQL(ctx context.Context, s *suite.Suite, stage overheadStage) error {
-	program, err := os.Executable()
-	if err != nil {
-		return fmt.Errorf("find this program: %w", err)
-	}
 	servers := &fleet{clients: map[string]*harness{}}
 	defer servers.stop()
-	if err := servers.startHandlerSets(ctx, stage.listHandlers(program)); err != nil {
+	if err := stage.startHandlers(ctx, servers); err != nil {
 		return err
 	}
 	h := servers.clients[waySQL]

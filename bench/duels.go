@@ -68,6 +68,17 @@ func (r run) Local(d duel, at pace) *score { return r.findScore(d.experiment, d,
 // Distant returns a duel's score through the relay, or nil.
 func (r run) Distant(d duel, at pace) *score { return r.findScore("distant", d, at) }
 
+// DistantSpan returns the range of a duel's ratios through the relay, over both paces.
+func (r run) DistantSpan(d duel) string {
+	var ratios []float64
+	for _, at := range paces {
+		if ratio := r.Find("distant", d.ratio, at.Name); ratio != nil {
+			ratios = append(ratios, ratio.Value)
+		}
+	}
+	return formatSpan(2, ratios)
+}
+
 // CountSavedTrips returns how many fewer round trips payonce takes for a new key.
 func (all runs) CountSavedTrips(d duel) float64 {
 	if d.experiment == "latency" {

@@ -47,24 +47,25 @@ func installOverhead(ctx context.Context, s *suite.Suite, hasPayments bool) (sta
 	return stage, errors.Join(err, storeAPIKey(ctx, stage.db))
 }
 
-func (stage overheadStage) listHandlers(program string) []handlerSet {
-	if stage.twins == nil {
-		return []handlerSet{{program, stage.db, []string{waySQL, wayPair}, []string{modeVariable + "=" + modeGuard}}}
-	}
-	mode := modeVariable + "=" + modeSmall
-	return append(stage.twins.listHandlers(program, mode),
-		handlerSet{program, stage.db, []string{waySQL, wayPair, wayAPI}, []string{mode}})
-}
-
-// measure records the figures under the latency experiment's names, and checks the rows that the requests wrote.
-func (stage overheadStage) measure(ctx context.Context, s *suite.Suite, say func(string, ...any)) error {
+func (stage overheadStage) startHandlers(ctx context.Context, servers *fleet) error {
 	program, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
+	if stage.twins == nil {
+		guard := handlerSet{program, stage.db, []string{waySQL, wayPair}, []string{modeVariable + "=" + modeGuard}}
+		return servers.startHandlerSets(ctx, []handlerSet{guard})
+	}
+	mode := modeVariable + "=" + modeSmall
+	return servers.startHandlerSets(ctx, append(stage.twins.listHandlers(program, mode),
+		handlerSet{program, stage.db, []string{waySQL, wayPair, wayAPI}, []string{mode}}))
+}
+
+// measure records the figures under the latency experiment's names, and checks the rows that the requests wrote.
+func (stage overheadStage) measure(ctx context.Context, s *suite.Suite, say func(string, ...any)) error {
 	servers := &fleet{clients: map[string]*harness{}}
 	defer servers.stop()
-	if err := servers.startHandlerSets(ctx, stage.listHandlers(program)); err != nil {
+	if err := stage.startHandlers(ctx, servers); err != nil {
 		return err
 	}
 	replay, err := usageSQL.prepareReplay(ctx, servers.clients[waySQL])
