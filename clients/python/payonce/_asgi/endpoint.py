@@ -27,7 +27,7 @@ from .._core.private import require_members
 from .._core.scope import check_scope, report_option_errors
 from .._core.threads import drive, run_in_loop, run_in_thread
 from .._transactions.choice import join_session, open_transaction
-from .exchange import Exchange, call_with_request
+from .exchange import call_with_request, find_exchanges
 from .routes import has_yield
 from .stand_in import DirectCall
 from .tasks import PostponedTasks, list_uploads
@@ -136,7 +136,7 @@ class Endpoint:
         request, tasks = context["request"], context["tasks"]
         if request.method in SAFE_METHODS:
             return await self._call(args, kwargs, None)
-        exchange: Exchange | None = request.scope.get("payonce", {}).get(self._guard)
+        exchange = find_exchanges(request.scope).get(self._guard)
         if not exchange:
             if not switch.is_on:
                 raise RuntimeError(f"call guard.attach(app) before the app starts; or, {switch.HINT}")

@@ -349,12 +349,12 @@ class Exchange:
     def _offer_to_postpone(self, attempt: Attempt, written: writes.Writes, response: http.Response) -> bool:
         """Reports whether a PostponedResponse has taken the attempt over."""
         endpoint, advice = self._scope.get("endpoint"), self.advice
-        watch = self._scope.get("payonce.outermost") if self in self._scope.get("payonce", {}).values() else None
+        watch = self._scope.get("payonce.outermost") if self in find_exchanges(self._scope).values() else None
 
         def warn() -> None:
             attempt.warn_about_late_commit(advice, name_handler(endpoint) if endpoint else "")
 
-        self._postponed = postpone(attempt, written, response, watch, warn, self._build_replacer())
+        self._postponed = postpone(attempt, written, response, watch, warn, self._build_replacer)
         if self._postponed:
             self.attempt, self._held = None, []
         return bool(self._postponed)
@@ -384,6 +384,11 @@ class Exchange:
             self._has_sent_response = True
             await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})
             await send({"type": "http.response.body", "body": body})
+
+
+def find_exchanges(scope: Scope) -> dict[object, Exchange]:
+    """Returns the request's exchange with each guard that it has passed."""
+    return {guard: exchange for guard, weak in scope.get("payonce", {}).items() if (exchange := weak())}
 
 
 async def call_with_request(function: Any, request: Request) -> Any:

@@ -11,6 +11,7 @@ from .._claims.openapi import HEADER, PROBLEM_NAME, build_problem_schema, descri
 from .._claims.options import Options
 from .._core.http import SAFE_METHODS
 from .._core.threads import watch_task
+from .exchange import find_exchanges
 from .routes import list_own_routes
 
 
@@ -33,11 +34,11 @@ def build_signature(
         try:
             yield {**values, "is_task_cancelled": watch_task()}
         except Exception:
-            for exchange in values["request"].scope.get("payonce", {}).values():
+            for exchange in find_exchanges(values["request"].scope).values():
                 await exchange.abort()
             raise
         except asyncio.CancelledError:  # a `def` handler runs on, and must stop waiting before its session is closed
-            for exchange in values["request"].scope.get("payonce", {}).values():
+            for exchange in find_exchanges(values["request"].scope).values():
                 if exchange.attempt:
                     exchange.attempt.leave_handler(raised=True)
             raise

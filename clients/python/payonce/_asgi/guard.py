@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from importlib import import_module
 from typing import Any
-from weakref import WeakValueDictionary
+from weakref import ref
 
 from starlette.applications import Starlette
 from starlette.middleware import Middleware
@@ -93,7 +93,7 @@ class Guard(jobs.Guard):
         self._database.note_server_loop()
         limit = self._limit if b"idempotency-key" in dict(scope["headers"]) else self._limit_without_header
         exchange = Exchange(scope, receive, send, limit, self._engine)
-        scope.setdefault("payonce", WeakValueDictionary())[self] = exchange  # weak, because the exchange has the scope
+        scope.setdefault("payonce", {})[self] = ref(exchange)  # weak, because the exchange has the scope
         is_threaded = threaded and any(matches(scope) for matches in threaded)
         return exchange.run(app, gate=get_thread_gate() if is_threaded else None)
 

@@ -22,12 +22,12 @@ _POLL_INTERVAL = 0.02
 
 def postpone(
     attempt: Attempt, writes: Writes, response: http.Response, watch: "ErrorWatch | None",
-    warn: Callable[[], None], replace: Callable[[http.Response], Response],
+    warn: Callable[[], None], build_replacer: Callable[[], Callable[[http.Response], Response]],
 ) -> "PostponedResponse | None":
     """Takes over the attempt if middleware has yet to commit all of the handler's writes. Otherwise it returns None.
 
     watch sees what the client gets after all middleware. warn logs that the response is stored before a commit.
-    replace prepares a response that must be sent instead of the handler's.
+    build_replacer's result prepares a response that must be sent instead of the handler's.
     """
     is_open = writes.leave_handler()
     is_settled = not writes.has_written or (writes.has_committed and not (is_open or writes.was_undone))
@@ -42,6 +42,7 @@ def postpone(
         if writes.was_undone:
             warn()
         return None
+    replace = build_replacer()
 
     async def finish(is_lost: bool) -> Response | None:
         writes.on_late_commit = bool if is_lost else warn

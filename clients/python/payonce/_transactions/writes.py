@@ -7,8 +7,8 @@ shows only afterwards: the driver is idle, although nothing that was seen has en
 """
 
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
@@ -46,22 +46,29 @@ _reported: set[type] = set()
 is_listening = False
 
 
-@contextmanager
-def observing(writes: "Writes | None" = None) -> Iterator[None]:
+class observing:  # every guarded request enters it several times, and @contextmanager costs several times as much
     """Keeps an error in code that only observes from failing the application's call.
 
     The writes then count as committed, so the response is stored at once.
     Code that commits, or that refuses a commit, must stay outside: its error is the application's.
     """
-    try:
-        yield
-    except Exception as error:
+
+    def __init__(self, writes: "Writes | None" = None) -> None:
+        self._writes = writes
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> bool:
+        if not isinstance(error, Exception):
+            return False
         if type(error) not in _reported:
             _reported.add(type(error))
             message = "the guard could not follow a SQLAlchemy session, so a retry may report rows that were lost: %r"
             log.error(message, error)
-        if writes:
-            writes._note_commit()
+        if self._writes:
+            self._writes._note_commit()
+        return True
 
 
 @dataclass
