@@ -79,7 +79,8 @@ func (t *SQLTx) QueryRowContext(ctx context.Context, query string, args ...any) 
 func (t *SQLTx) trackRows(closeRows func() error, isOpen func() bool) {
 	tx := t.level.tx
 	tx.closers, tx.mayBeBusy, tx.isReading = append(tx.closers, closeRows), true, nil
-	if !goroutine.IsMarked() { // Once the handler has returned, nobody reads the rows of its own goroutine.
+	// Once the handler has returned, nobody reads the rows of its own goroutine.
+	if !goroutine.IsInside(func(claim *Claim) bool { return claim.attempt.tx == tx }) {
 		tx.isReading = isOpen
 	}
 }

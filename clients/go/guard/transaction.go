@@ -66,7 +66,7 @@ type transaction struct {
 	isExposed bool
 	// mayBeBusy means that the handler has run a database/sql query whose rows may still be open.
 	mayBeBusy bool
-	// isReading reports whether the rows of the latest database/sql query are still open. It is nil if a handler's own
+	// isReading reports whether the rows of the latest database/sql query are still open. It is nil if the handler's own
 	// goroutine ran that query.
 	isReading func() bool
 	// isUndone means that the handler has run a ROLLBACK statement. rolledBack means that it has called the Rollback

@@ -187,6 +187,32 @@ func TestCommitWaitsForRowsThatAGoroutineReads(t *testing.T) {
 	}
 }
 
+func TestCommitWaitsForRowsThatAnotherHandlerReads(t *testing.T) {
+	f := newFixture(t)
+	other := newFixture(t)
+	work, opened, ended := make(chan context.Context), make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		other.expect(other.serve(func(own context.Context) error {
+			other.insert(own)
+			ctx := <-work
+			rows := must(guard.FromContext(ctx).SQL.QueryContext(ctx, "SELECT 1"))
+			defer func() { _ = rows.Close() }()
+			close(opened)
+			time.Sleep(50 * time.Millisecond)
+			rows.Next()
+			return errors.Join(rows.Scan(new(int)), rows.Err())
+		}, guard.JoinDB(other.db)), 1, "201")
+	}()
+	f.expect(f.serve(func(ctx context.Context) error {
+		f.insert(ctx)
+		work <- ctx
+		<-opened
+		return nil
+	}, guard.JoinDB(f.db)), 1, "201")
+	<-ended
+}
+
 func TestRowsThatTheCommitClosesAreLogged(t *testing.T) {
 	f := newFixture(t)
 	log, opened := f.captureLog(), make(chan struct{})
