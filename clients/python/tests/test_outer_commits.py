@@ -315,7 +315,9 @@ class MiddlewareCase(AppTest):
     def edit_row(self, db: Session) -> None:
         self.row.key = self.key
 
-    async def time_out_during(self, first: list[Step], end: str, later: list[Step], **options: Any) -> None:
+    async def time_out_during(
+        self, first: list[Step], end: str, later: list[Step], is_mounted: bool = False, **options: Any,
+    ) -> None:
         """Middleware ends the first request's session between the handler's steps, and sends 504 after the handler."""
         await self.guard.close()
         self.start()
@@ -339,6 +341,10 @@ class MiddlewareCase(AppTest):
             for step in (*first, lambda _: (is_stalled.set(), has_ended.wait()), *later):
                 step(request.state.db)
 
+        if is_mounted:
+            inner, self.app = self.app, FastAPI()
+            self.app.mount("", inner)
+            self.guard.attach(self.app)
         await self.expect("504")
 
     async def post_first(self) -> str:
@@ -1015,6 +1021,22 @@ class LostWritesTest(MiddlewareCase):
                             await self.expect("409 outcome_unknown", writes=0)
                         await self.time_out_during([write], end, later, transaction=JOINED, recovers=True)
                         await self.expect("201", "201 replay", writes=1 + len(later))
+
+    async def test_timeout_in_an_app_that_an_attached_one_mounts(self) -> None:
+        for options in ({}, {"transaction": JOINED}):
+            with self.subTest(options=options):
+                await self.time_out_during([self.insert], "close", [], is_mounted=True, **options)
+                await self.expect("409 outcome_unknown", writes=0)
+
+    async def test_timeout_in_a_context_that_an_earlier_request_has_used(self) -> None:
+        async def order(request: Request) -> None:
+            self.insert(db)
+
+        with Session(self.engine) as db:
+            self.route(transaction=payonce.join(lambda request: db))(order)
+            await self.expect("201", writes=1)
+        await self.time_out_during([self.insert], "close", [], transaction=JOINED)
+        await self.expect("409 outcome_unknown", writes=0)
 
     async def test_timeout_detaches_an_object_that_the_handler_then_changes(self) -> None:
         for later in ([self.edit_row], [self.edit_row, Session.commit]):

@@ -215,6 +215,21 @@ class SessionTest(AppTest):
         await self.expect("500", "500", writes=0, body=b"500")
         await self.expect("201", "201 replay", writes=1, body=b"201")
 
+    async def test_timeout_closes_the_session_during_the_commit(self) -> None:
+        class ClosedMeanwhile(Session):
+            def flush(self, objects: Any = None) -> None:  # only the guard flushes, as it begins to commit
+                self.close()
+
+        session = ClosedMeanwhile(self.engine, autoflush=False)
+
+        @self.route(transaction=payonce.join(lambda request: session))
+        async def charge() -> None:
+            session.execute(text("INSERT INTO writes (key) VALUES (:key)"), {"key": self.key})
+
+        await self.expect("201", "201 replay", writes=1)
+        self.assertNotIn("close", vars(session))
+        self.assertEqual(self.engine.pool.checkedout(), 0)
+
     async def test_once_takes_scoped_sessions(self) -> None:
         scoped, async_scoped = scoped_session(self.sessions), async_scoped_session(self.async_sessions, asyncio.current_task)
         self.assertTrue(await payonce.once(async_scoped, "queue", self.key))

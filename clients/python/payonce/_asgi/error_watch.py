@@ -9,7 +9,7 @@ from starlette.middleware import Middleware
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from .._core.http import SAFE_METHODS
-from .._transactions.writes import Sessions, request_sessions
+from .._transactions.writes import Sessions, is_in_route, request_sessions
 from .exchange import Exchange
 from .postponed import PostponedResponse
 
@@ -53,9 +53,11 @@ class _WatchedStack:
             return await self.app(scope, receive, send)
         watch = scope["payonce.errors"] = ErrorWatch(send)
         token = request_sessions.set(Sessions()) if scope.setdefault("payonce.outermost", watch) is watch else None
+        outer_route = is_in_route.set(False)  # to an app that mounts this one, all of it is a route
         try:
             return await self.app(scope, receive, watch.send)
         finally:
+            is_in_route.reset(outer_route)
             watch.is_watching, watch.is_over = False, True
             scope.pop("payonce.errors", None)  # the server's send function leads back to the scope
             if token:

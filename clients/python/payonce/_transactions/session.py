@@ -1,6 +1,6 @@
 """Joins the SQLAlchemy session that the application already has for the request."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from functools import partial
 from typing import Any
@@ -70,7 +70,7 @@ class SessionTransaction(Transaction, Watcher):
         self._open: dict[Any, CommitWatch] = {}  # watches each connection's current transaction
         self._watched: list[Any] = []  # the connections whose events come here
         self._unconnected: list[Any] = []  # the transactions whose checkout would be the handler's first
-        self._postponed: list[tuple[Any, str]] = []  # each object and method that leave has replaced
+        self._postponed: dict[str, Any] = {}  # each method that leave has replaced, and its object
 
     async def _run(self, work: Callable[[], T]) -> T:
         return await run_sync(self._is_async, work)
@@ -222,7 +222,8 @@ class SessionTransaction(Transaction, Watcher):
 
     def note_undoing(self, session: Any) -> None:
         """Notices middleware that closes or rolls back the session under a running handler, as a timeout does."""
-        if self._claim._hold and not (self._has_left or enclosing.get()):
+        outer = enclosing.get()  # a server may reuse the context of an earlier request
+        if self._claim._hold and not (self._has_left or (outer and outer.is_open)):
             self._was_undone |= bool(self._first_write)
             with writes.observing():
                 changed = {identity for identity, _ in writes.find_changes(session)} - self._pending_before
@@ -280,14 +281,16 @@ class SessionTransaction(Transaction, Watcher):
 
     def _postpone(self, target: Any, name: str, substitute: Callable[..., None]) -> None:
         setattr(target, name, substitute)
-        self._postponed.append((target, name))
+        self._postponed[name] = target
 
-    def _stop_postponing(self) -> None:
-        while self._postponed:
-            delattr(*self._postponed.pop())
+    def _stop_postponing(self, names: Sequence[str] = ("commit", "close")) -> None:
+        for name in names:
+            if (target := self._postponed.pop(name, None)) is not None:
+                delattr(target, name)
 
     async def commit(self, close: Call | None) -> Ending:
-        self._stop_postponing()
+        # close stays postponed. If a timeout closed the session now, the response would commit without the rows.
+        self._stop_postponing(["commit"])
         had_work = self._final or self._was_undone
         if not (had_work or self._is_in_test or self._session.in_transaction() or self._list_pending()):
             self._detach()
@@ -359,6 +362,7 @@ class SessionTransaction(Transaction, Watcher):
         await self._run(self._end)
 
     def _end(self) -> None:
+        self._stop_postponing()
         for connection in self._open:
             self._check_driver(connection)
         self._detach()
