@@ -117,8 +117,11 @@ func (o *runOptions) run(ctx context.Context, out io.Writer) (*report.Result, er
 	}
 	for _, app := range o.apps {
 		if !slices.Contains(listAppNames(), app) {
-			return nil, fmt.Errorf("there is no app %s", app)
+			return nil, fmt.Errorf("there is no app %s; choose from %s", app, strings.Join(listAppNames(), ", "))
 		}
+	}
+	if o.update && (o.scale < 1 || o.then != "") {
+		_, _ = fmt.Fprintln(out, "Warning: the pages will not say that this run used --scale or --sql. Do not publish it.")
 	}
 	l, err := benchdb.Start(ctx, o.dataDir)
 	if err != nil {
@@ -145,7 +148,7 @@ func (o *runOptions) measure(ctx context.Context, s *suite.Suite) error {
 	known := experiments()
 	for _, name := range o.only {
 		if !slices.ContainsFunc(known, func(e experiment) bool { return e.name == name }) {
-			return fmt.Errorf("there is no experiment %s", name)
+			return fmt.Errorf("there is no experiment %s; --help lists them", name)
 		}
 	}
 	file := filepath.Join(o.out, report.FileName)

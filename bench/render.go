@@ -33,6 +33,7 @@ var pageTemplates = template.Must(template.New("").Funcs(template.FuncMap{
 	"backToBack": func() pace { return backToBack },
 	"ways":       func() []setup { return ways },
 	"setups":     func() []setup { return slices.Concat(ways, listPackages()) },
+	"timed":      func() []setup { return slices.Concat([]setup{setupSQL}, ways, listPackages()) },
 	"frameworks": func() []framework { return frameworks },
 	"usages":     func() []usage { return usages },
 	"packages":   listPackages, "duels": listDuels,
