@@ -80,7 +80,8 @@ func TestUnclearPaymentAt2C2PIsStuckUntilItIsClear(t *testing.T) {
 		SET created_at = now() - interval '3 hours', payable_until = now() - interval '2 hours', due_at = now()`)
 	p.advance(0)
 	p.expectCases()
-	p.exec("UPDATE payments.movements SET stalled_since = stalled_since - interval '25 hours', due_at = now()")
+	p.exec(`UPDATE payments.movements
+		SET stalled_since = now() - interval '25 hours', due_at = now() WHERE stalled_since IS NOT NULL`)
 	p.advance(0)
 	p.expectCases("charge_stuck")
 	p.act("pay")
