@@ -196,7 +196,7 @@ func TestCommitWaitsForRowsThatAnotherHandlerReads(t *testing.T) {
 		other.expect(other.serve(func(own context.Context) error {
 			other.insert(own)
 			ctx := <-work
-			rows := must(guard.FromContext(ctx).SQL.QueryContext(ctx, "SELECT 1"))
+			rows := must(guard.FromContext(ctx).SQL.QueryContext(ctx, "SELECT 1")) //nolint:rowserrcheck // checked below
 			defer func() { _ = rows.Close() }()
 			close(opened)
 			time.Sleep(50 * time.Millisecond)
