@@ -32,7 +32,7 @@ func heldOrders(t *testing.T, program string) {
 	}
 	closeCase := func(reason string) {
 		t.Helper()
-		b.do(chromedp.Click(css(".case summary")))
+		b.click(".case summary")
 		b.fill(".case input[name=reason]", reason)
 		b.submit(".case form button")
 	}
@@ -42,7 +42,7 @@ func heldOrders(t *testing.T, program string) {
 			`{"order_id":%q,"provider":"stripe","payment_method":"pm_card_visa","amount":1000,"currency":"USD"}`,
 			order)))
 		b.open(r.URL() + "/console/order?id=" + order + "&lang=" + language)
-		b.do(chromedp.Click(css("#repayment summary")))
+		b.click("#repayment summary")
 		b.fill("#repaid", "10.00")
 		b.fill("#repayment-reference", "T1")
 		b.fill("#repayment-reason", "card closed")

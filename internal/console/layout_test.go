@@ -122,7 +122,7 @@ func layout(t *testing.T, program string) {
 	require.True(t, eval[bool](b, showsFilters), "a desktop has room for the filters")
 	b.do(chromedp.EmulateViewport(390, height))
 	require.False(t, eval[bool](b, showsFilters))
-	b.do(chromedp.Click(css(".fold summary")))
+	b.click(".fold summary")
 	b.script(`document.querySelector("select[name=state]").value = "disputed"`)
 	b.submit(".filter button")
 	require.Equal(t, "Filters 1", b.text(".fold summary"))
@@ -130,7 +130,7 @@ func layout(t *testing.T, program string) {
 
 	b.open(r.URL() + "/console")
 	b.submit(".chips a[href*=unexpected_fee]")
-	b.do(chromedp.Click(css("#select-all")))
+	b.click("#select-all")
 	require.LessOrEqual(t, eval[float64](b, `document.querySelector("#close-cases").getBoundingClientRect().bottom`), float64(height), "the form is in view")
 	require.Equal(t, "Close the selected cases (14)", b.text("#close-cases button"))
 	b.fill("#reason", "The contract has a higher rate for foreign cards")

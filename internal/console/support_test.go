@@ -44,7 +44,7 @@ func supportStaff(t *testing.T, program string) {
 	require.True(t, strings.HasPrefix(b.text(".answer"), "Paid ¥10.50 with WeChat Pay on "), b.text(".answer"))
 
 	clicks++
-	b.do(chromedp.Click(css("#amount")))
+	b.click("#amount")
 	b.press("2,50")
 	click("#refund button")
 	require.Equal(t, "Refund ¥2.50?", b.text("h1"))
