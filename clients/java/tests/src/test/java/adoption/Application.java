@@ -10,6 +10,12 @@ import org.springframework.context.annotation.Bean;
 @SpringBootConfiguration(proxyBeanMethods = false)
 @EnableAutoConfiguration
 class Application {
+    /**
+     * For tests that count connections after the context has closed. A larger pool opens a spare connection in the background, and closing the context
+     * does not wait for it.
+     */
+    static final String ONE_CONNECTION = "payonce.pool-size=1";
+
     static WebApplicationContextRunner prepare(Class<?> orders, String... properties) {
         Logs.take();
         return new WebApplicationContextRunner().withInitializer(new ConfigDataApplicationContextInitializer())

@@ -60,7 +60,7 @@ class RuntimeTest {
             .withUserConfiguration(DelegatingWebMvcConfiguration.class, Plain.class);
         if (hasGuard) {
             runner = runner.withConfiguration(AutoConfigurations.of(PayonceAutoConfiguration.class))
-                .withUserConfiguration(Guarded.class).withPropertyValues("payonce.claim-timeout=30s");
+                .withUserConfiguration(Guarded.class).withPropertyValues("payonce.claim-timeout=30s", Application.ONE_CONNECTION);
         }
         runner.run(context -> {
             IdempotencyGuard guard = IdempotencyGuard.scoped(DATABASE.source(), request -> "s");

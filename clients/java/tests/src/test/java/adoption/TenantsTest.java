@@ -1,5 +1,6 @@
 package adoption;
 
+import static adoption.Application.ONE_CONNECTION;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -82,7 +83,7 @@ class TenantsTest {
     void withADatabaseForEachTenant(boolean hasDefault) {
         Map<String, Database> databases = Map.of("acme", Database.createWithGuard(), "globex", Database.createWithGuard());
         try (HikariDataSource acme = databases.get("acme").newPool(); HikariDataSource globex = databases.get("globex").newPool()) {
-            Application.prepare(OrdersInTable.class).withBean(DataSource.class, () -> route(acme, globex, hasDefault)).run(context -> {
+            Application.prepare(OrdersInTable.class, ONE_CONNECTION).withBean(DataSource.class, () -> route(acme, globex, hasDefault)).run(context -> {
                 assertThat(Logs.take()).contains("uses a routing DataSource");
                 for (String tenant : databases.keySet()) {
                     Client client = new Client(context).as(tenant);
