@@ -11,8 +11,8 @@ import org.springframework.context.annotation.Bean;
 @EnableAutoConfiguration
 class Application {
     /**
-     * For tests that count connections after the context has closed. A larger pool opens a spare connection in the background, and closing the context
-     * does not wait for it.
+     * For tests that count connections after the context has closed. A larger pool opens a spare connection in the
+     * background, and closing the context does not wait for it.
      */
     static final String ONE_CONNECTION = "payonce.pool-size=1";
 

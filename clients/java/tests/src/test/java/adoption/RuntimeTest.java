@@ -60,7 +60,8 @@ class RuntimeTest {
             .withUserConfiguration(DelegatingWebMvcConfiguration.class, Plain.class);
         if (hasGuard) {
             runner = runner.withConfiguration(AutoConfigurations.of(PayonceAutoConfiguration.class))
-                .withUserConfiguration(Guarded.class).withPropertyValues("payonce.claim-timeout=30s", Application.ONE_CONNECTION);
+                .withUserConfiguration(Guarded.class)
+                .withPropertyValues("payonce.claim-timeout=30s", Application.ONE_CONNECTION);
         }
         runner.run(context -> {
             IdempotencyGuard guard = IdempotencyGuard.scoped(DATABASE.source(), request -> "s");
