@@ -226,7 +226,7 @@ func TestOutcomes(t *testing.T) {
 	require.NotEmpty(t, s.pay(w).Transfer, "a first attempt is safe at any time within the TTL")
 
 	w = s.request("older-than-the-ttl", none)
-	w.RequestedAt = time.Now().Add(-31 * day).Format(time.RFC3339)
+	w.RequestedAt = time.Now().Add(-1096 * day).Format(time.RFC3339)
 	s.deliver(w)
 	s.waitForDoubt(w)
 	require.Empty(t, s.readResults()[w.ID])

@@ -21,7 +21,7 @@ func TestRequestsFitStripesDescription(t *testing.T) {
 	s.env = append(s.env, "STRIPE_URL="+psptest.StartStripeMock(t, "../..").String())
 	require.Regexp(t, "^tr_", s.pay(s.request("created", none)).Transfer)
 	old := s.request("listed", none)
-	old.RequestedAt = time.Now().Add(-31 * day).Format(time.RFC3339)
+	old.RequestedAt = time.Now().Add(-1096 * day).Format(time.RFC3339)
 	require.Regexp(t, "^tr_", s.pay(old).Transfer, "the mock lists its example")
 }
 

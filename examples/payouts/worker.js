@@ -11,7 +11,7 @@ const Stripe = require('stripe')
 const HOUR = 3600 // all durations are in seconds
 const LISTED_WITHIN = 48 * HOUR // the guard allows retries for 23 hours, and Stripe's list gets another day
 const CLOCK_SKEW = 300
-const TTL = 30 * 24 * HOUR
+const TTL = 1095 * 24 * HOUR // the guard's default
 const LEASE = Number(process.env.LEASE_SECONDS ?? 60)
 
 const guard = new Guard({ connectionString: process.env.DATABASE_URL })

@@ -5,9 +5,9 @@
 /** @import { Layer, Session, Transaction } from './transaction' */
 /** @import { Claim, Classify, Result } from './types' */
 /**
- * @typedef {{ database: Database, layer?: Layer, durableClaim: boolean, ambient: boolean, legacy: boolean, recovers: boolean, classify?: Classify,
+ * @typedef {{ database: Database, layer?: Layer, durableClaim: boolean, ambient: boolean, recovers: boolean, classify?: Classify,
  *   lease: number, ttl: number, limit: number, wait: number, store: string[] }} Settings
- * @typedef {{ scope: unknown, key: string, target: string, hash: Buffer, previousHash: Buffer | null,
+ * @typedef {{ scope: string, key: string, target: string, hash: Buffer, previousHash: Buffer | null,
  *   note?: string, mayRepeat?: boolean }} Identity
  * @typedef {{ status: number, headers: Map<string, unknown>, body: Buffer | null }} Reply body is null if it could not be encoded.
  * @typedef {{ status: number, headers: Record<string, string>, body: Buffer | null, result: Result | 'by_status' }} Ending
@@ -43,7 +43,6 @@ const { holdOpen } = require('./drain')
 const { LeaseLostError } = require('./errors')
 const { queryInTransaction } = require('./layers/once')
 const { bindReference, describeKey, logDoubt } = require('./note')
-const { formatScope } = require('./scope')
 const { SetupError, testing } = require('./setup')
 const { explainFailure } = require('./version')
 
@@ -103,7 +102,7 @@ class Attempt {
 
   /**
    * @param {Settings} settings @param {Identity | null} identity Null if the key is optional and absent.
-   * @param {{ scope: unknown, key: string }} name What the handler's claim shows.
+   * @param {{ scope: string, key: string }} name What the handler's claim shows.
    */
   constructor (settings, identity, name = identity ?? { scope: '', key: '' }) {
     this.#settings = settings
@@ -150,8 +149,8 @@ class Attempt {
   }
 
   /**
-   * Replaces a header that repeats one key with that key. The guard's SQL decides, because an earlier release may have
-   * stored the whole header. The call goes where the claim will go.
+   * Replaces a header that repeats one key with that key. The guard's SQL decides, because a stored key may be the
+   * whole header. The call goes where the claim will go.
    * @param {Identity} identity
    */
   async #resolveKey (identity) {
@@ -186,7 +185,7 @@ class Attempt {
     }, lease * 1000 / 3).unref()
     const { downstreamKey, firstAttemptAt } = this.#claim ?? { downstreamKey: randomUUID(), firstAttemptAt: new Date() }
     return {
-      scope: formatScope(this.#name.scope) ?? '',
+      scope: this.#name.scope,
       key: this.#name.key,
       downstreamKey,
       reference: bindReference(downstreamKey),

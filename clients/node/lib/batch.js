@@ -19,13 +19,6 @@ const nameStatement = (text) => ({ text, name: `payonce_${createHash('sha256').u
 /** @type {(value: unknown) => Buffer | string | null} */
 const encodeValue = (value) => value === null || Buffer.isBuffer(value) ? value : String(value)
 
-/**
- * Whether a step has an object among its values. Such a step must go through pg's normal query method, because only pg knows how to
- * encode an object. It happens with idempotencyGuard(), which accepts any object as a scope.
- * @type {(step: Step) => boolean}
- */
-const hasObject = ({ values = [] }) => values.some((value) => typeof value === 'object' && value !== null && !Buffer.isBuffer(value))
-
 /** @param {Step} step @param {Prepared | undefined} prepared */
 function encodeStep ({ name, text, values }, prepared) {
   const isKnown = name && prepared?.has(name)
@@ -54,7 +47,7 @@ async function sendInTurn (client, steps) {
  * @type {(client: PoolClient, steps: Step[], prepared?: Prepared) => Promise<any>}
  */
 function sendBatch (client, steps, prepared) {
-  if (!hasProtocol(client) || steps.some(hasObject)) return sendInTurn(client, steps)
+  if (!hasProtocol(client)) return sendInTurn(client, steps)
   return new Promise((resolve, reject) => {
     let columns = prepared?.get(steps.find(({ values }) => values)?.name ?? '') ?? []
     /** @type {Record<string, unknown> | undefined} */

@@ -4,7 +4,7 @@
 /** @import { Source } from './connection' */
 /** @import { Database } from './database' */
 /**
- * @typedef {{ scope: unknown, key: string, first: string, last: string }} Entry The key's fencing token is between first and last.
+ * @typedef {{ scope: string, key: string, first: string, last: string }} Entry The key's fencing token is between first and last.
  */
 
 const { commitCall } = require('./connection')
@@ -28,7 +28,7 @@ class ClaimedKeys {
   /**
    * Remembers a claimed key. If the claim took over a key in doubt (`recovered`), the key may be somebody else's. It is then remembered
    * only if this process also made the earlier attempt.
-   * @param {unknown} scope @param {string} key @param {string} fence @param {boolean} recovered
+   * @param {string} scope @param {string} key @param {string} fence @param {boolean} recovered
    */
   addClaim (scope, key, fence, recovered) {
     const previous = String(BigInt(fence) - 1n)

@@ -80,7 +80,7 @@ class Guard {
     this.#database = new Database(this.#claims, schema, claimTimeout * 1000, maxWaiters)
     const drains = connection.pool && !testing.standIn ? delayClosing(connection.pool) : [this.#drain]
     const ownLayer = { ...createLayer(this.#transactions), drains, readSettings: () => readOwnSettings(connection) }
-    this.#base = { database: this.#database, ownLayer, htmlRefusals, legacy: false }
+    this.#base = { database: this.#database, ownLayer, htmlRefusals }
   }
 
   /** @type {api.Guard['express']} */

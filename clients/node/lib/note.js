@@ -42,14 +42,14 @@ const bindReference = (downstreamKey) => (step) => {
 
 /**
  * Describes a key on one line without control characters, because its client chose it.
- * @type {(doubt: { scope: unknown, key: string, downstreamKey: string }) => string}
+ * @type {(doubt: { scope: string, key: string, downstreamKey: string }) => string}
  */
 const describeKey = ({ key, downstreamKey }) => JSON.stringify({ key, downstreamKey }) // The scope may be a secret.
   .replace(/[\x7f-\x9f\u2028-\u202e]/g, (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`)
 
 /**
  * Logs a doubt, unless this process has just done so. A client may retry a refused request many times.
- * @type {(doubt: { scope: unknown, key: string, downstreamKey: string, firstAttemptAt: Date }, reason: string) => void}
+ * @type {(doubt: { scope: string, key: string, downstreamKey: string, firstAttemptAt: Date }, reason: string) => void}
  */
 function logDoubt (doubt, reason) {
   const name = `${doubt.downstreamKey} ${Math.floor(doubt.firstAttemptAt.getTime() / 1000)}`

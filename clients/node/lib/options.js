@@ -1,23 +1,18 @@
 'use strict'
 // Checks the options of a route or a job, and fills in their defaults.
-/** @import { LegacyOptions, RouteOptions, RunOptions } from './types' */
-/** @typedef {Omit<RouteOptions, 'scope'> & Partial<Pick<LegacyOptions, 'scope' | 'pool' | 'schema'>>} Options */
+/** @import { RouteOptions, RunOptions } from './types' */
 
 const { formatScope } = require('./scope')
 
 const LEASE = 60
 const LIMIT = 1 << 20
-/** Jobs keep their results for 30 days, because a queue may redeliver a message days later. */
-const JOB_TTL = 30 * 86400
+/** The keys of `run` and `once` last three years, which outlasts every provider's redelivery. */
+const JOB_TTL = 1095 * 86400
 
-/**
- * Returns the scope to store. The legacy idempotencyGuard() passes the value to pg unchanged, even an array, because its stored
- * keys depend on pg's encoding.
- * @type {(scope: unknown, legacy: boolean) => unknown}
- */
-function readScope (scope, legacy) {
-  if (!legacy) return formatScope(scope)
-  return typeof scope === 'object' ? scope : formatScope(scope) ?? (scope === '' ? undefined : scope)
+/** @type {(owner: string, others: object) => void} */
+function rejectUnknown (owner, others) {
+  const names = Object.keys(others).join(', ')
+  if (names) throw new TypeError(`${owner} has no option ${names}; correct its name, or remove it`)
 }
 
 /** @param {{ lease: number, ttl: number, limit: number, wait: number }} options */
@@ -28,20 +23,20 @@ function checkRanges ({ lease, ttl, limit, wait }) {
   if (!(typeof wait === 'number' && wait >= 0 && wait <= 86400)) throw new RangeError('wait must be 0 to 86400 seconds')
 }
 
-/** @param {Options} options @param {boolean} legacy */
-function readOptions (options, legacy) {
+/** @param {RouteOptions} options */
+function readOptions (options) {
   const {
     scope, transaction, key, optional, classify, note, durableClaim, recovers, ambient = true,
     fingerprint = 'raw', lease = LEASE, ttl = 86400, limit = LIMIT, wait = 0, store = [], ...others
   } = options ?? {}
-  if (typeof scope !== 'function' && readScope(scope, legacy) === undefined) throw new TypeError("scope is required: it keeps one caller's responses from another")
+  rejectUnknown('a route', others)
+  if (typeof scope !== 'function' && formatScope(scope) === undefined) {
+    throw new TypeError("scope is required: it keeps one caller's responses from another")
+  }
   checkRanges({ lease, ttl, limit, wait })
   if ([key, classify].some((option) => option !== undefined && typeof option !== 'function')) throw new TypeError('key and classify must be functions')
   if (note !== undefined && typeof note !== 'function') throw new TypeError('note must be a function of the request')
   if (fingerprint !== 'raw' && fingerprint !== 'json' && typeof fingerprint !== 'function') throw new TypeError("fingerprint must be 'raw', 'json' or a function")
-  // Unknown options only cause a warning, because rejecting them would break existing programs that pass them.
-  const ignored = Object.keys(others).filter((name) => !legacy || !['pool', 'schema', 'htmlRefusals'].includes(name))
-  if (ignored.length > 0) console.warn(`payonce: a route ignores the unknown options ${ignored.join(', ')}`)
   return {
     scope,
     transaction,
@@ -65,7 +60,7 @@ function readOptions (options, legacy) {
 function readRunOptions (options = {}) {
   if (typeof options !== 'object' || options === null) throw new TypeError('the options of run must be an object')
   const { transaction, signal, note, ambient = true, durableClaim = false, recovers = false, lease = LEASE, ttl = JOB_TTL, limit = LIMIT, wait = 0, ...others } = options
-  if (Object.keys(others).length > 0) throw new TypeError(`run has no option ${Object.keys(others).join(', ')}`)
+  rejectUnknown('run', others)
   if ([ambient, durableClaim, recovers].some((flag) => typeof flag !== 'boolean')) throw new TypeError('ambient, durableClaim and recovers must be true or false')
   if ([lease, ttl, limit].some((size) => typeof size !== 'number')) throw new TypeError('lease, ttl and limit must be numbers')
   if (transaction && transaction !== true && Object(transaction) !== transaction) throw new TypeError('transaction must be true or a client')
@@ -74,4 +69,4 @@ function readRunOptions (options = {}) {
   return { transaction, signal, note, ambient, durableClaim, recovers, lease, ttl, limit, wait, store: [] }
 }
 
-module.exports = { JOB_TTL, readOptions, readRunOptions, readScope }
+module.exports = { JOB_TTL, readOptions, readRunOptions, rejectUnknown }

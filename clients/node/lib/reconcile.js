@@ -13,6 +13,7 @@ const { identify } = require('./job')
 const { serializeArguments } = require('./json')
 const { joinClient } = require('./layers')
 const { bindReference, describeKey, readTrace, serializeNote } = require('./note')
+const { rejectUnknown } = require('./options')
 const { SetupError, testing } = require('./setup')
 const { Verdict } = require('./verdict')
 const { explainFailure } = require('./version')
@@ -108,7 +109,7 @@ async function settleKey ({ database, layer, ambient }, holder, settle) {
  */
 async function reconcile (base, client, lookUp, settle, options = {}) {
   const { match = {}, limit = 1000, ambient = true, signal, ...others } = options
-  if (Object.keys(others).length > 0) throw new TypeError(`reconcile has no option ${Object.keys(others).join(', ')}`)
+  rejectUnknown('reconcile', others)
   if ([lookUp, settle].some((step) => typeof step !== 'function')) {
     throw new TypeError('lookUp and settle must be functions')
   }
@@ -139,8 +140,9 @@ async function reconcile (base, client, lookUp, settle, options = {}) {
 }
 
 /** @param {Base} base @param {unknown} client @param {unknown} scope @param {string} key @param {Settle} settle */
-async function confirmPaid (base, client, scope, key, settle, { ambient = true } = {}) {
-  const stored = String(identify(scope, key, null).scope)
+async function confirmPaid (base, client, scope, key, settle, { ambient = true, ...others } = {}) {
+  rejectUnknown('confirmPaid', others)
+  const stored = identify(scope, key, null).scope
   if (typeof settle !== 'function') throw new TypeError('settle must be a function')
   const { standIn } = testing
   const layer = standIn ? standIn.join(client) : findLayer(base, client)

@@ -3,12 +3,12 @@
 /** @import { Request, Response } from 'express' */
 /** @import { Settings } from './attempt' */
 /** @import { Database, Row } from './database' */
-/** @import { Options } from './options' */
 /** @import { StandIn } from './testing' */
 /** @import { Layer } from './transaction' */
+/** @import { RouteOptions } from './types' */
 /**
  * ownLayer is the pool for `transaction: true`.
- * @typedef {{ database: Database, ownLayer?: Layer, htmlRefusals?: boolean, legacy: boolean }} Base
+ * @typedef {{ database: Database, ownLayer: Layer, htmlRefusals?: boolean }} Base
  */
 /**
  * run starts the handler. It is not called if the guard sends its own response.
@@ -22,7 +22,7 @@ const { useDictionaryMode } = require('./dictionary')
 const { hashBody } = require('./fingerprint')
 const { isChooser, joinClient, joinOption } = require('./layers')
 const { serializeNote } = require('./note')
-const { readOptions, readScope } = require('./options')
+const { readOptions } = require('./options')
 const { callOption, findKey, readBody, readHeaderKey } = require('./request')
 const { sendBody, sendOutcome } = require('./response')
 const { formatScope, hasOnePart, isScopeMissing } = require('./scope')
@@ -67,10 +67,10 @@ class Route {
    */
   #running = new WeakMap()
 
-  /** @param {Base} base @param {Options} options */
+  /** @param {Base} base @param {RouteOptions} options */
   constructor (base, options) {
     this.#base = base
-    this.#options = readOptions(options, base.legacy)
+    this.#options = readOptions(options)
     const { transaction } = this.#options
     this.#choose = isChooser(transaction) ? transaction : undefined
     if (!this.#choose && !testing.standIn) this.#fixed = this.#join(transaction)
@@ -78,9 +78,9 @@ class Route {
 
   /** @param {unknown} client @returns {Settings} */
   #join (client) {
-    const { database, ownLayer, legacy } = this.#base
+    const { database, ownLayer } = this.#base
     const layer = this.#choose ? joinClient(client) : joinOption(client, ownLayer)
-    return { ...this.#options, database, legacy, layer }
+    return { ...this.#options, database, layer }
   }
 
   /** @param {Request} req */
@@ -110,14 +110,10 @@ class Route {
     const { key, mayRepeat, problem } = await this.#findKey(req)
     if (problem === 'key_missing' && optional) return this.#run(new Attempt(await this.#findSettings(req), null), req, res, handler)
     const found = typeof findScope === 'function' ? await findScope(req) : findScope
-    const scope = readScope(found, this.#base.legacy)
+    const scope = formatScope(found)
     if (scope === undefined) {
       console.error('payonce: scope must return a non-empty string, a number or an array of these; does the guard run after authentication?')
       return this.#send(res, isScopeMissing(found) ? 'scope_missing' : 'failed')
-    }
-    if (scope === null) {
-      this.#warnOnce('a request without a scope is not guarded; Guard.express rejects such requests')
-      return handler.run()
     }
     if (problem !== undefined) return this.#send(res, problem)
     const body = await readBody(req, limit)
@@ -154,9 +150,9 @@ class Route {
   async #checkScope (req) {
     const { scope } = this.#options
     try {
-      const found = readScope(typeof scope === 'function' ? await scope(req) : scope, this.#base.legacy)
+      const found = formatScope(typeof scope === 'function' ? await scope(req) : scope)
       if (found === undefined) throw new Error('it identifies nobody')
-      return formatScope(found)
+      return found
     } catch (error) {
       this.#warnOnce(`without the stand-in, this request would fail because of its scope: ${error}`)
     }
@@ -179,7 +175,7 @@ class Route {
     let hasFailed = () => false
     /** @param {Handler} current */
     const run = (current) => {
-      if (!this.#base.legacy) hasFailed = current.watchErrors()
+      hasFailed = current.watchErrors()
       if (!joined) return current.run()
       joined.enter(() => {
         // Bind the request's events to the transaction's async context. Otherwise a body parser after the guard would resume the

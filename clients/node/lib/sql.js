@@ -4,7 +4,7 @@
 
 const contract = require('./contract.json')
 const { queryInTransaction } = require('./layers/once')
-const { JOB_TTL } = require('./options')
+const { JOB_TTL, rejectUnknown } = require('./options')
 const { testing } = require('./setup')
 
 /** @param {string} text */
@@ -27,7 +27,8 @@ function sql (schema, { role } = {}) {
 }
 
 /** @type {typeof api.once} */
-async function once (tx, { scope, key, ttl = JOB_TTL, schema }) {
+async function once (tx, { scope, key, ttl = JOB_TTL, schema, ...others }) {
+  rejectUnknown('once', others)
   if (testing.standIn) return true
   const statement = renameSchema(contract.statements.once, schema)
   const send = (/** @type {string} */ text) => queryInTransaction(tx, text, [scope, key, ttl])

@@ -7,7 +7,8 @@ import type { Claim, Doubt, Guard } from './types'
  * - If you pass `tx`, the handler gets it as `claim.tx`.
  * - Otherwise, if the route's database client is a mock, the handler gets that mock as `claim.tx`.
  *
- * Returns a function that turns the stand-in off. With `NODE_ENV=production`, useStandIn throws outside a test runner.
+ * Returns a function that turns the stand-in off. It throws unless `NODE_ENV` is `test`, or the program runs under
+ * Jest, Vitest or `node --test`.
  */
 export function useStandIn (options?: { tx?: unknown }): () => void
 /** Returns a claim for calling a handler directly. */

@@ -78,8 +78,7 @@ const active = new Set()
 function useStandIn ({ tx } = {}) {
   const { NODE_ENV, NODE_TEST_CONTEXT, JEST_WORKER_ID, VITEST } = process.env
   if (NODE_ENV !== 'test' && !NODE_TEST_CONTEXT && !JEST_WORKER_ID && !VITEST) {
-    if (NODE_ENV === 'production') throw new Error('the stand-in de-duplicates nothing, so with NODE_ENV=production it runs only under Jest, Vitest or node --test')
-    if (!testing.standIn) console.warn('payonce: the stand-in is on, so duplicates run their handlers again')
+    throw new Error('the stand-in de-duplicates nothing, so it runs only in tests; in a test, set NODE_ENV=test')
   }
   const standIn = testing.standIn = new StandIn(tx)
   active.add(standIn)

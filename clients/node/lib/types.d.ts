@@ -142,7 +142,7 @@ export interface RunOptions extends Pick<RouteOptions, 'ambient' | 'recovers' | 
   transaction?: boolean | DataLayer
   /** Like a route's note, but a value. */
   note?: object
-  /** Seconds that a result is replayed. Default 30 days. */
+  /** Seconds that a result is replayed. Default 1,095 days. */
   ttl?: number
   /** The maximum size of a stored result, in bytes. Default 1 MiB. */
   limit?: number
@@ -219,14 +219,8 @@ export interface GuardOptions extends PoolConfig {
 }
 /** `role` is an existing role that gets access to the guard instead of payonce_app. */
 export interface InstallOptions { role?: string }
-/** ttl is in seconds. Default 30 days. */
+/** ttl is in seconds. Default 1,095 days. */
 export interface OnceOptions { scope: string, key: string, ttl?: number, schema?: string }
-export interface LegacyOptions extends Omit<RouteOptions, 'scope' | 'transaction'> {
-  pool: Pool
-  schema?: string
-  htmlRefusals?: boolean
-  scope: Scope | ScopeFunction | null
-}
 
 export class Guard {
   constructor (options: GuardOptions)
@@ -325,8 +319,6 @@ export function once (tx: Transaction, options: OnceOptions): Promise<boolean>
 export function outsideTransaction<T> (work: () => T): T
 /** Returns one statement that installs or upgrades the guard. It is safe to run again. */
 export function sql (schema?: string, options?: InstallOptions): string
-/** Like Guard.express, but a request with a null scope runs unguarded, and a 408 response is stored for replay. */
-export function idempotencyGuard (options: LegacyOptions): Middleware
 
 declare global {
   namespace Express {

@@ -7,7 +7,7 @@ const { request } = require('node:http')
 const { text } = require('node:stream/consumers')
 const { test } = require('node:test')
 const { brotliCompressSync, deflateSync, gzipSync } = require('node:zlib')
-const { Guard, idempotencyGuard } = require('..')
+const { Guard } = require('..')
 const { layers, subclassedPrisma } = require('./layers')
 const { admin, captureLog, connectionString, createKey, serve } = require('./support')
 
@@ -35,12 +35,9 @@ test('only a page navigation gets a refusal as HTML, and a mismatch says that it
 })
 
 test('htmlRefusals: false keeps the JSON for a page navigation', async (t) => {
-  const options = { pool: admin, htmlRefusals: false }
-  const routes = [new Guard(options).express({ scope: 'shop' }), idempotencyGuard({ ...options, scope: 'shop' })]
-  for (const route of routes) {
-    const response = await post((await serve(t, route)).url, { 'Sec-Fetch-Mode': 'navigate' })
-    assert.equal(JSON.parse(await text(response)).code, 'idempotency_key_missing')
-  }
+  const route = new Guard({ pool: admin, htmlRefusals: false }).express({ scope: 'shop' })
+  const response = await post((await serve(t, route)).url, { 'Sec-Fetch-Mode': 'navigate' })
+  assert.equal(JSON.parse(await text(response)).code, 'idempotency_key_missing')
 })
 
 test('a header that repeats one key runs the handler once', async (t) => {
@@ -55,7 +52,7 @@ test('a header that repeats one key runs the handler once', async (t) => {
     const send = await serve(t, route, (req, res) => res.status(201).json(keys.push(req.claim.key)))
     for (const [header, summary] of [
       [`${k}, ${k}`, '201'], [k, '201 replay'], [`${k},${k} ,${k}`, '201 replay'],
-      [`"${k}2, ${k}2"`, '201'], [`${k}2, ${k}2`, '201 replay'], // as an earlier release stored it
+      [`"${k}2, ${k}2"`, '201'], [`${k}2, ${k}2`, '201 replay'], // a stored key may be the whole header
       [`${k},a`, '201'], [`${k},a`, '201 replay']
     ]) assert.equal(await send(header), summary, header)
     assert.deepEqual(keys, [k, `${k}2, ${k}2`, `${k},a`])

@@ -41,7 +41,7 @@ test('a result is stored in the form that all languages share, and every caller 
   const row = await readKey(key)
   const hash = createHash('sha256').update('{"a":"1970-01-01T00:00:00.000Z","b":18446744073709551616}').digest()
   assert.deepEqual([row.scope, row.request_path, row.request_hash, row.response_status, row.response_headers, String(row.response_body), row.ttl.days],
-    ['["acme","7"]', 'RUN', hash, 200, { 'Content-Type': 'application/json' }, JSON.stringify(value), 30])
+    ['["acme","7"]', 'RUN', hash, 200, { 'Content-Type': 'application/json' }, JSON.stringify(value), 1095])
 })
 
 test('bad input is refused before anything is claimed', async () => {

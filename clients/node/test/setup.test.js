@@ -82,10 +82,10 @@ test('another data layer is refused with the names of the supported ones', async
   assert.throws(() => guard.express({ scope, transaction: DataSource }), /transaction must be/)
 })
 
-test('an unknown option is reported', (t) => {
-  const count = captureLog(t)
-  guard.express({ scope, durable_claim: true })
-  assert.equal(count(/unknown options durable_claim/), 1)
+test('an unknown option is rejected', async () => {
+  assert.throws(() => guard.express({ scope, durable_claim: true }), /has no option durable_claim/)
+  await assert.rejects(guard.once({ scope, key: '1', tll: 60 }, assert.fail), /has no option tll/)
+  await assert.rejects(guard.confirmPaid(true, scope, '1', assert.fail, { ambiant: false }), /has no option ambiant/)
   for (const claimTimeout of [0, '5', NaN, 1e6]) assert.throws(() => new Guard({ connectionString, claimTimeout }), /claimTimeout must be/)
 })
 

@@ -7,7 +7,7 @@ const { Post, Scope } = require('@nestjs/common')
 const { REQUEST } = require('@nestjs/core')
 const { PrismaPg } = require('@prisma/adapter-pg')
 const { PrismaClient } = require('generated/client')
-const { Guard, idempotencyGuard } = require('..')
+const { Guard } = require('..')
 const { Idempotent } = require('../lib/nestjs')
 const { layers, openTypeOrm, subclassedPrisma } = require('./layers')
 const { defineController, startNest } = require('./nest')
@@ -41,8 +41,18 @@ test('the parts of a scope are stored without ambiguity', async (t) => {
   assert.throws(() => guard.express({ scope: ['acme', ''] }), /scope is required/)
 })
 
-test('the earlier constructor stores an array as it always has', async (t) => {
-  const [send, key] = [await serve(t, idempotencyGuard({ pool: admin, scope: () => ['acme', 17] }), create), createKey()]
+test('no request runs without a scope', async (t) => {
+  captureLog(t)
+  const handler = t.mock.fn(create)
+  for (const scope of [null, undefined, '']) {
+    const send = await serve(t, guard.express({ scope: () => scope }), handler)
+    assert.equal(await send(createKey()), '400 scope_missing')
+  }
+  assert.equal(handler.mock.callCount(), 0)
+})
+
+test("a scope in the form of PostgreSQL's arrays is stored as it is", async (t) => {
+  const [send, key] = [await serve(t, guard.express({ scope: '{"acme","17"}' }), create), createKey()]
   assert.deepEqual([await send(key), await listScopes(key)], ['201', ['{"acme","17"}']])
 })
 

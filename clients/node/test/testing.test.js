@@ -11,7 +11,7 @@ const { drizzle } = require('drizzle-orm/better-sqlite3')
 const { PrismaClient } = require('sqlite/generated/client')
 const { Client, Pool } = require('pg')
 const { DataSource } = require('typeorm')
-const { Guard, idempotencyGuard, once } = require('..')
+const { Guard, once } = require('..')
 const { CurrentClaim, Idempotent } = require('../lib/nestjs')
 const { createClaim, reset, useStandIn } = require('../lib/testing')
 const { layers, openTypeOrm } = require('./layers')
@@ -90,14 +90,14 @@ test('a mock, or the given tx, becomes claim.tx', async (t) => {
   for (const client of [true, new Pool({ connectionString })]) await check(client, mock)
   assert.equal(await guard.once({ scope: 'queue', key: '1' }, (tx) => assert.equal(tx, mock)), true)
   turnOff()
-  assert.equal(await (await serve(t, idempotencyGuard({ pool: mock, scope }), create))(null), '201')
+  assert.equal(await (await serve(t, new Guard({ pool: mock }).express({ scope }), create))(null), '201')
   await Promise.all([guard.check(), reset(guard)])
 })
 
-test('production refuses the stand-in, unless a test runner asks for it', async (t) => {
+test('the stand-in runs only in tests', async (t) => {
   const send = await serve(t, new Guard({ connectionString }).express({ scope: 'shop' }), create)
-  setEnvironment(t, { NODE_ENV: 'production' })
-  assert.throws(() => useStandIn(), /NODE_ENV=production/)
+  setEnvironment(t, {})
+  for (process.env.NODE_ENV of [undefined, 'development', 'production']) assert.throws(useStandIn, /only in tests/)
   assert.equal(await send(null), '400 idempotency_key_missing')
   process.env.JEST_WORKER_ID = '1'
   t.after(useStandIn())

@@ -33,7 +33,7 @@ async function receive (body) {
 
 after(() => knex.destroy())
 
-for (const ttl of ['two years', '30 days']) {
+for (const ttl of ['three years', '30 days']) {
   test(`TRADE_FINISHED after 400 days credits nothing, with a key that was stored for ${ttl}`, async (t) => {
     await admin.query('CREATE TABLE orders (id text, paid boolean); CREATE TABLE credits (order_id text)')
     t.after(() => admin.query('DROP TABLE orders, credits'))

@@ -21,7 +21,7 @@ func buildNode(ctx context.Context, root, dir, runtime string) ([]string, error)
 	if err != nil {
 		return nil, err
 	}
-	suite := root + "/" + findSuite(root)
+	suite := root + "/tests/packages/conformance"
 	script, twin := suite+"/apps/app.js", suite+"/frameworks/express/twin.js"
 	command := []string{"env", "NODE_PATH=" + dir + ":" + modules}
 	switch runtime {
@@ -35,11 +35,7 @@ func buildNode(ctx context.Context, root, dir, runtime string) ([]string, error)
 	case "node/twin":
 		script = twin
 	case "node/express-typeorm":
-		layer := "typeorm"
-		if _, err := os.Stat(root + "/clients/node/lib/layers/typeorm.js"); err != nil {
-			layer = "knex" // the released package cannot join TypeORM
-		}
-		command = append(command, "LAYER="+layer)
+		command = append(command, "LAYER=typeorm")
 		fallthrough
 	case "node/express":
 		script = suite + "/frameworks/express/app.js"

@@ -48,8 +48,8 @@ class LockClaim {
 
   /** @param {Stored} response @param {string} state */
   bindClose (response, state) {
-    const { database, legacy, lease, ttl } = this.#settings
-    return database.bind('store', [...this.#holder, ...response, state, legacy, this.#identity.previousHash, lease, ttl])
+    const { database, lease, ttl } = this.#settings
+    return database.bind('store', [...this.#holder, ...response, state, false, this.#identity.previousHash, lease, ttl])
   }
 
   get caller () {

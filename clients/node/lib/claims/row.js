@@ -133,10 +133,10 @@ class RowClaim {
 
   /** @param {Stored} response @param {string} state */
   bindClose (response, state) {
-    const { database, layer, recovers, legacy, ttl } = this.#settings
+    const { database, layer, recovers, ttl } = this.#settings
     const { target, hash } = this.#identity
     const name = layer ? 'close_here' : 'close_request'
-    return database.bind(name, [...this.#holder, this.#row?.recovered, target, hash, ...response, state, recovers, legacy, ttl, this.#schema])
+    return database.bind(name, [...this.#holder, this.#row?.recovered, target, hash, ...response, state, recovers, false, ttl, this.#schema])
   }
 }
 

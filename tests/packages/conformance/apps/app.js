@@ -2,13 +2,11 @@
 // The conformance app in Express. ../README.md describes its routes.
 
 const { gzipSync } = require('node:zlib')
-const { DATABASE_URL: connectionString, SCHEMA: schema, EXPRESS = 'express', LEGACY, POOL_SIZE = 10, PROVIDER, PORT } = process.env
+const { DATABASE_URL: connectionString, SCHEMA: schema, EXPRESS = 'express', POOL_SIZE = 10, PROVIDER, PORT } = process.env
 const express = require(EXPRESS)
 const { Guard, InDoubtError, InProgressError, MismatchError, ResultNotStoredError, UnavailableError } = require('payonce')
 const { Pool } = require('pg')
-const idempotencyGuard = require('../../../../examples/middleware/express/idempotency-guard')
 
-const pool = new Pool({ connectionString, max: 1 })
 const shop = new Pool({ connectionString, max: Number(POOL_SIZE) }).on('error', () => {}) // the application's own pool
 const guard = new Guard({ settingsFrom: shop, schema, claimTimeout: Number(process.env.CLAIM_TIMEOUT ?? 2) })
 const knex = require('knex')({ client: 'pg', connection: connectionString })
@@ -21,11 +19,10 @@ const authenticate = [lookUp, (req, res, next) => {
 const forwardErrors = (handler) => (req, res, next) => Promise.resolve(handler(req, res, next)).catch(next)
 
 // Test both middleware orders. With Express 5 the JSON parser runs before the guard, and in the other setups after it.
-if (!LEGACY && EXPRESS === 'express') app.use(['/charges', '/orders', '/capture', '/unguarded', '/own-transaction', '/one-transaction'], express.json())
+if (EXPRESS === 'express') app.use(['/charges', '/orders', '/capture', '/unguarded', '/own-transaction', '/one-transaction'], express.json())
 
 function post (path, handler, options = {}, parser = express.json()) {
-  options = { scope: (req) => req.user, ...options }
-  const guarded = LEGACY ? idempotencyGuard({ pool, schema, ...options }) : guard.express(options)
+  const guarded = guard.express({ scope: (req) => req.user, ...options })
   app.post(path, authenticate, guarded, lookUp, parser, forwardErrors(handler))
 }
 

@@ -8,7 +8,7 @@ const { Pool } = require('pg')
 const { addCheckout } = require('./checkout')
 const { callProvider, reportJob } = require('./shop')
 
-const { DATABASE_URL: connectionString, FORMAT, POOL_SIZE, PORT } = process.env
+const { DATABASE_URL: connectionString, POOL_SIZE, PORT } = process.env
 const INSERT = 'INSERT INTO orders (order_id) VALUES ($1)'
 const INSERT_ONCE = `INSERT INTO orders (order_id)
   SELECT $1::text WHERE NOT EXISTS (SELECT FROM orders WHERE order_id = $1)`
@@ -47,7 +47,6 @@ for (const form of Object.keys(forms)) {
     const order = await buy(form, req.claim, req.body, req.get('X-Timeout') && req.claim.tx)
     if (!res.headersSent) res.status(201).json({ order_id: order })
   })
-  if (Number(FORMAT) < 6) continue
   app.post(`/jobs/${form}`, async ({ body }, res) => {
     const job = guard.run('shop', body.order_id, body.order_id, (claim) => buy(form, claim, body), options)
     res.json({ outcome: (await reportJob(job)).outcome })

@@ -7,7 +7,6 @@
 const { Verdict } = require('payonce')
 const { callProvider, reportJob } = require('./shop')
 
-const HAS_NOTES = Number(process.env.FORMAT) >= 7
 const STATUSES = { ordered: 201, pending: 202 }
 
 /** @type {(order: string, result: string) => { status: number, body: object }} */
@@ -15,7 +14,7 @@ const describeResult = (order, result) => ({ status: STATUSES[result] ?? 402, bo
 
 /** @type {(method: 'GET' | 'POST', claim: Claim | Doubt, purchase: Purchase) => Promise<any>} */
 async function ask (method, claim, purchase) {
-  const key = HAS_NOTES && purchase.use_reference ? claim.reference('charge') : claim.downstreamKey
+  const key = purchase.use_reference ? claim.reference('charge') : claim.downstreamKey
   return JSON.parse((await callProvider(method, { order: purchase.order_id, key })).text)
 }
 
@@ -47,8 +46,7 @@ async function settle (tx, { note, response }, charges) {
 /** @param {import('express').Express} app @param {Guard} guard @param {import('pg').Pool} pool */
 function addCheckout (app, guard, pool) {
   for (const form of ['transaction', 'transaction-recovers']) {
-    const withNote = (note) =>
-      ({ lease: 4, transaction: pool, recovers: form !== 'transaction', ...HAS_NOTES && { note } })
+    const withNote = (note) => ({ lease: 4, transaction: pool, recovers: form !== 'transaction', note })
     const guarded = guard.express({ scope: 'shop', ...withNote((req) => req.body) })
     app.post(`/checkout/routes/${form}`, guarded, async (req, res) => {
       const { status, body } = describeResult(req.body.order_id, await checkOut(req.claim, req.body))
