@@ -17,7 +17,7 @@ import (
 
 // GuardVersion is what guard.version() returns. Raise it with the first change to the guard's SQL after a release.
 // Values up to 13 equal the schema version. Later values are independent of it.
-const GuardVersion = 18
+const GuardVersion = 19
 
 // Revision counts the releases of the payment functions. Those up to 0.9.0 have revision 0.
 var Revision = ReadRevision(Files)

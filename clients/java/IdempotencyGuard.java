@@ -1299,8 +1299,8 @@ public class IdempotencyGuard implements Filter {
     public static final class Contract {
         static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
         static final String CHECK = "SELECT * FROM guard.check_installation()";
-        static final String CLAIM = "SELECT * FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(17), ?, ?, ?, ?, ?)";
-        static final String CLAIM_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(17), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''), ?)";
+        static final String CLAIM = "SELECT * FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(19), ?, ?, ?, ?, ?)";
+        static final String CLAIM_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(19), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''), ?)";
         static final String CLOSE_HERE = "SELECT * FROM (SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) OFFSET 0) AS closed";
         static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String COMPLETE = "SELECT guard.complete_request(?, ?, ?::text::bigint, ?, ?::text::jsonb, ?, ?) AS outcome";
@@ -1325,7 +1325,7 @@ public class IdempotencyGuard implements Filter {
         static final String STORE = "SELECT * FROM guard.store_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String UNSEAL = "CLOSE payonce_transaction";
         static final String VERSION = "SELECT guard.version() AS version";
-        static final int GUARD_VERSION = 18;
+        static final int GUARD_VERSION = 19;
         static final String CONTRADICTED_MESSAGE = "the verdict Unpaid contradicts a stored success or an earlier verdict Paid; the look-up probably uses another identifier than the handler sent, and then misses every charge";
         static final String DISCARDED_MESSAGE = "a handler's rows were rolled back, because a verdict or another attempt finished its key first; the client gets the stored response";
         static final String JOB_UNPAID_MESSAGE = "the verdict Unpaid is now a job's result; the next run returns that result normally although nothing was sent, so the caller must check it, and use a new key to send again";

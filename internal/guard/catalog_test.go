@@ -236,7 +236,7 @@ func TestPrivilegesThatAreTooWideAreSeen(t *testing.T) {
 	}, rows(t, conn, publicRights))
 	require.ElementsMatch(t, []string{"guard.idempotency_keys", "payments.journal_entry_id_seq"}, rows(t, conn, appTables))
 	require.ElementsMatch(t, []string{
-		"guard.claim(text,text,text,bytea,interval,interval)",
+		"guard.claim(text,text,text,bytea,interval,interval,boolean)",
 		"guard.distribute(text)",
 		"guard.holder_row(text,text,bigint)",
 		"guard.open()",
@@ -279,7 +279,7 @@ func TestEverythingHasAComment(t *testing.T) {
 		COMMENT ON TABLE payments.orders IS NULL;
 		COMMENT ON TYPE guard.result IS NULL`)
 	require.Equal(t, []string{
-		"guard.claim(text,text,text,bytea,interval,interval)", "guard.result", "guard.result.fence",
+		"guard.claim(text,text,text,bytea,interval,interval,boolean)", "guard.result", "guard.result.fence",
 		"payments", "payments.orders", "payments.orders.amount",
 	}, rows(t, conn, uncommented))
 }

@@ -59,7 +59,7 @@ func TestDistribute(t *testing.T) {
 		told[call.What] = call
 	}
 	for _, function := range []string{
-		"guard.claim(text,text,text,bytea,interval,interval)",
+		"guard.claim(text,text,text,bytea,interval,interval,boolean)",
 		"guard.complete(text,text,bigint,integer,jsonb,bytea)",
 		"guard.release(text,text,bigint)",
 		"guard.extend(text,text,bigint,interval)",

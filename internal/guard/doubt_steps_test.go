@@ -58,7 +58,7 @@ func TestASerializationFailureIsNoRenewal(t *testing.T) {
 	retry, writer, purge := db.Conn(t), db.Conn(t), db.Conn(t)
 	const (
 		begin = "BEGIN ISOLATION LEVEL SERIALIZABLE; "
-		claim = "SELECT outcome::text FROM guard.claim('s', 'k', '/', sha256(''))"
+		claim = "SELECT outcome::text FROM guard.claim('s', 'k', '/', sha256(''), p_recovers => true)"
 	)
 	run(t, retry, "CREATE TABLE public.stock (items int)")
 	run(t, retry, claim)
@@ -155,7 +155,6 @@ func TestNoteSteps(t *testing.T) {
 	runSteps(t, map[string][]step{
 		"older callers obey the note": {
 			open, elapse("1 hour"), {"words(claim())", "conflict retry"},
-			{"outcome FROM guard.begin_request" + request + ", p_recovers => true)", "in_doubt"},
 			{"outcome FROM guard.enter_request" + request + ")", "in_doubt"},
 			{"open_key('key', 'transactional')", "in_doubt recovered"}, {"open_key('key', 'recovers')", "claimed recovered"},
 			{"guard.release('scope', 'key', fence())", "f"}, {"cancel('key')", "true in_doubt"},

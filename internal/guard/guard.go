@@ -74,7 +74,7 @@ type DB interface {
 const (
 	claimSQL = `SELECT outcome, fence, recovered, response_status, response_headers, response_body, retry_after_ms
   FROM guard.claim(p_scope => $1::text, p_key => $2::text, p_request_path => $3::text,
-                   p_request_hash => $4::bytea, p_lease => $5::interval, p_ttl => $6::interval)`
+                   p_request_hash => $4::bytea, p_lease => $5::interval, p_ttl => $6::interval, p_recovers => true)`
 	completeSQL = `SELECT outcome, fence, recovered, response_status, response_headers, response_body, retry_after_ms
   FROM guard.complete(p_scope => $1::text, p_key => $2::text, p_fence => $3::bigint, p_status => $4::int,
                       p_headers => $5::jsonb, p_body => $6::bytea)`
@@ -89,7 +89,7 @@ func Statements() []string {
 	return []string{claimSQL, completeSQL, releaseSQL, extendSQL, abandonSQL, openSQL, storeSQL, closeSQL, openSet.SQL, closeSet.SQL}
 }
 
-// Claim calls guard.claim.
+// Claim calls guard.claim. It takes over a key in doubt, so the caller must check Recovered.
 func Claim(ctx context.Context, db DB, request Request, lease, ttl time.Duration) (Result, error) {
 	row := db.QueryRow(ctx, claimSQL, request.Scope, request.Key, request.Path, request.Hash, lease, ttl)
 	return scanResult(row, "claim the key")

@@ -31,7 +31,7 @@ func TestCheckInstallationFindsEachProblemAndItsRemedyWorks(t *testing.T) {
 			"REVOKE ALL ON guard.idempotency_keys FROM PUBLIC"},
 		{"open_to_public", "GRANT SELECT (response_body) ON guard.idempotency_keys TO PUBLIC",
 			"REVOKE ALL ON guard.idempotency_keys FROM PUBLIC"},
-		{"not_purged", "SELECT guard.once('s', 'k'); UPDATE guard.idempotency_keys SET " + longAgo,
+		{"not_purged", "SELECT guard.once('s', 'k', '1 day'); UPDATE guard.idempotency_keys SET " + longAgo,
 			"SELECT guard.purge_expired()"},
 		{"notes_overdue", `SELECT guard.open_request_with_note('s', 'k', 'RUN', sha256(''), p_note => '{}');
 			UPDATE guard.idempotency_keys SET ` + pgtest.Backdate("4 hours", "deadline"),
@@ -48,8 +48,6 @@ func TestCheckInstallationFindsEachProblemAndItsRemedyWorks(t *testing.T) {
 		run(t, owner, test.repair)
 		require.Empty(t, rows(t, app, "SELECT problem"+problems))
 	}
-	run(t, app, "SET synchronous_commit = off")
-	require.Equal(t, []string{"synchronous_commit_off"}, rows(t, app, "SELECT code"+problems))
 }
 
 var longAgo = pgtest.Backdate("40 days", "created_at", "locked_at", "lease_until", "completed_at", "expires_at")
@@ -74,7 +72,7 @@ func TestPurgeExpiredWorksInBatches(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
 	owner, app := db.Conn(t), db.AppConn(t)
-	run(t, app, "SELECT guard.once('s', n::text) FROM generate_series(0, 1001) AS n")
+	run(t, app, "SELECT guard.once('s', n::text, '1 day') FROM generate_series(0, 1001) AS n")
 	run(t, app, "SELECT guard.claim('s', 'in doubt', 'POST /', sha256(''), p_ttl => '30 days')")
 	run(t, owner, "UPDATE guard.idempotency_keys SET "+longAgo+" WHERE key <> '0'")
 	for _, deleted := range []string{"1000", "1", "0"} {

@@ -3,15 +3,23 @@ package guard
 import (
 	"context"
 	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/payonce/payonce/sql"
 )
 
-// CheckInstalled returns an error with instructions if the guard is missing or too old. It looks for the newest SQL
-// function that this package calls. A newer guard is accepted, because another service may share the guard and upgrade
-// it.
+// CheckInstalled returns an error with instructions if the guard is missing or too old. A newer guard is accepted,
+// because another service may share the guard and upgrade it.
 func CheckInstalled(ctx context.Context, db DB) error {
-	installed, err := scanBool(db.QueryRow(ctx, "SELECT pg_catalog.to_regprocedure('guard.resolve_key(text, text)') IS NOT NULL"), "look for the guard")
-	if err == nil && !installed {
-		return errors.New("the guard is missing or too old: run `payonce sql | psql` for the guard alone, or `payonce migrate`")
+	const undefinedFunction, undefinedSchema = "42883", "3F000"
+	_, err := scanBool(db.QueryRow(ctx, fmt.Sprintf("SELECT guard.require_version(%d)", sql.GuardVersion)),
+		"look for the guard")
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok &&
+		(refusal.Code == undefinedFunction || refusal.Code == undefinedSchema) {
+		return errors.New("the guard is missing or too old: " +
+			"run `payonce sql | psql` for the guard alone, or `payonce migrate`")
 	}
 	return err
 }

@@ -11,6 +11,7 @@ func TestKeyFunctions(t *testing.T) {
 	t.Parallel()
 	const (
 		periods  = "lease_until - locked_at, expires_at - locked_at, "
+		request  = "('scope', 'key', 'POST /', sha256('')"
 		response = "num_nulls(completed_at, response_status, response_headers, response_body)"
 	)
 	claim, complete := step{"claim()", ""}, step{"complete(fence())", ""}
@@ -35,6 +36,18 @@ func TestKeyFunctions(t *testing.T) {
 			elapse("25 hours"),
 			{"words(claim())", "claimed fence recovered"},
 			{"created_at > now()" + fromKeys, "t"},
+		},
+		"a key in doubt is claimed only by a caller that recovers": {
+			{"words(guard.claim" + request + "))", "claimed fence"},
+			{"(guard.claim" + request + ")).outcome", "conflict"},
+			elapse("61 seconds"), snapshot, {"guard.claim" + request + ")", "IK022"}, unchanged,
+			{"remember(fence())", ""},
+			{"words(guard.claim" + request + ", p_recovers => false))", "in_doubt"},
+			{"guard.hold('scope', 'key', recall()::bigint)", "t"}, elapse("2 days"),
+			{"guard.claim('scope', 'key', 'POST /', sha256('other'))", "IK022"},
+			{"words(guard.claim" + request + ", p_recovers => true))", "claimed fence recovered"}, complete,
+			{"(guard.claim" + request + ")).outcome", "replay"}, elapse("2 days"),
+			{"words(guard.claim" + request + "))", "claimed fence"},
 		},
 		"a key is its exact text": {
 			{`DISTINCT words(claim(k)) FROM unnest(ARRAY['key', 'KEY', 'key ', ' key', 'ｋｅｙ', '''; --', U&'e\0301', U&'\00E9']) AS k`, "claimed fence"},
@@ -95,18 +108,9 @@ func TestKeyFunctions(t *testing.T) {
 		"once": {
 			{"SAVEPOINT work; SELECT guard.once('scope', 'event'); ROLLBACK TO work", ""},
 			{"guard.once('scope', 'event'), guard.once('scope', 'event'), guard.once('other', 'event')", "t f t"},
-			elapse("29 days"), {"guard.once('scope', 'event')", "f"},
+			elapse("1094 days"), {"guard.once('scope', 'event')", "f"},
 			elapse("2 days"), {"guard.once('scope', 'event')", "t"},
 			claim, {"guard.once('scope', 'key')", "IK015"},
-		},
-		"FF-36 unclaim takes back only its own claim": {
-			{claimFor("1:00:00.000001"), "claimed fence"}, snapshot,
-			{"guard.unclaim('scope', 'key', '1:00:00.000002'), guard.unclaim('another', 'key', '1:00:00.000001')", "f f"}, unchanged,
-			{"guard.extend('scope', 'key', fence(), '30 seconds'), guard.unclaim('scope', 'key', '1:00:00.000001')", "t t"},
-			{claimFor("1:00:00.000003"), "claimed fence"}, {"guard.abandon('scope', 'key', fence())", "t"},
-			{claimFor("1:00:00.000004"), "claimed fence recovered"}, {"guard.unclaim('scope', 'key', '1:00:00.000004')", "t"},
-			{claimFor("1:00:00.000005"), "claimed fence recovered"}, complete, snapshot,
-			{"guard.unclaim('scope', 'key', expires_at - locked_at), guard.unclaim('scope', 'never claimed', '1:00:00.000001')" + fromKeys, "f f"}, unchanged,
 		},
 		"purge_batch takes the oldest first, from where the last batch ended": {
 			{"complete(c.fence, 'done', k::text) FROM generate_series(1, 5) AS k, claim(k::text) AS c", ""}, elapse("30 hours"),

@@ -135,6 +135,8 @@ func TestHotFunctionsKeepTheRules(t *testing.T) {
 		if strings.HasPrefix(function, "guard.open_request_with_note(") { // distribute leaves it on the coordinator
 			callable = append(slices.Clone(hot), "is_recovering")
 		}
+		// This is the only setting that a call may change. It ends with the transaction.
+		body = strings.ReplaceAll(body, "SET LOCAL synchronous_commit = on;", "NULL;")
 		// Advisory locks and subtransactions are confined to these functions.
 		switch name, _, _ := strings.Cut(function, "("); name {
 		case "guard.lock_key", "guard.open_request_with_note":

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
@@ -119,34 +119,34 @@ func TestPairReturnsCookiesAsAStringAndStoresNone(t *testing.T) {
 	require.ErrorContains(t, err, "IK009")
 }
 
-// In Express 4, req.body.toString() is "[object Object]" for a request without a body.
-func TestPairRunsAPlaceholderBodyOnceAndWarns(t *testing.T) {
+// JavaScript and PHP turn every parsed body into the same text, so a request for 99 would replay one for 10.
+func TestPairRefusesAPlaceholderBody(t *testing.T) {
 	t.Parallel()
 	c := newPairCaller(t)
-	var warnings int
-	config := c.app.Config()
-	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
-		if notice.SeverityUnlocalized == "WARNING" && strings.Contains(notice.Message, "p_request") {
-			warnings++
+	for _, call := range []string{"CALL guard.start", "SELECT * FROM guard.start_in_transaction"} {
+		statement := call + "('s', $1, 'POST /orders/1/pay', $2, gen_random_uuid())"
+		for _, body := range []string{"[object Object]", "[object Object],[object Object]", "[object Map]", "Array"} {
+			_, err := c.app.Exec(t.Context(), statement, call, body)
+			require.ErrorContains(t, err, guard.InvalidRequestHash, body)
+		}
+		for _, body := range []string{`{"note": "[object Object]"}`, `["object Object"]`, ""} {
+			c.finish(c.query(statement, call+body, body), "201, 'paid'")
+			require.Equal(t, "201 paid", c.query(statement, call+body, body).summarize())
+			require.Equal(t, "422 key_reused", c.query(statement, call+body, `{"amount": 2}`).summarize())
 		}
 	}
-	var err error
-	c.app, err = pgx.ConnectConfig(t.Context(), config)
-	require.NoError(t, err)
-	defer func() { _ = c.app.Close(t.Context()) }()
-	for _, call := range []string{"CALL guard.start", "SELECT * FROM guard.start_in_transaction"} {
-		for body, want := range map[string]int{
-			"[object Object]": 2, "[object Object],[object Object]": 2, "[object Promise]": 2, "Array": 2,
-			`{"note": "[object Object]"}`: 0, `["object Object"]`: 0, "": 0,
-		} {
-			start := func(request string) pairRow {
-				return c.query(call+"('s', $1, 'POST /orders/1/pay', $2, gen_random_uuid())", call+body, request)
-			}
-			warnings = 0
-			c.finish(start(body), "201, 'paid'")
-			require.Equal(t, "201 paid", start(body).summarize())
-			require.Equal(t, "422 key_reused", start(`{"amount": 2}`).summarize())
-			require.Equal(t, want, warnings, body)
+}
+
+func TestPairStoresARedirect(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	for _, level := range []string{"read committed", "serializable"} {
+		for _, status := range []string{"303", "307", "308"} {
+			ticket := c.start(level + status)
+			run(t, c.app, "BEGIN ISOLATION LEVEL "+level)
+			c.finish(ticket, status+", 'moved'")
+			run(t, c.app, "COMMIT")
+			require.Equal(t, status+" moved", c.start(level+status).summarize())
 		}
 	}
 }

@@ -13,17 +13,17 @@ func TestRequestFunctions(t *testing.T) {
 	)
 	claim, complete, stall := step{"claim()", ""}, step{"complete(fence())", ""}, elapse("2 minutes")
 	runSteps(t, map[string][]step{
-		"begin_request": {
-			{"downstream_key FROM guard.begin_request" + a + ")", downstream},
-			{"downstream_key <> '" + downstream + "' FROM guard.begin_request('scop', 'ekey', 'POST /', sha256('a'))", "t"},
-			{"outcome FROM guard.begin_request" + b + ", sha256('a'))", "conflict"},
+		"open_request after an attempt that did not finish": {
+			{"downstream_key FROM guard.open_request" + a + ")", downstream},
+			{"downstream_key <> '" + downstream + "' FROM guard.open_request('scop', 'ekey', 'POST /', sha256('a'))", "t"},
+			{"outcome FROM guard.open_request" + b + ", sha256('a'))", "conflict"},
 			{"remember(fence())", ""}, stall,
-			{"outcome FROM guard.begin_request" + a + ")", "in_doubt"}, {"guard.hold('scope', 'key', recall()::bigint)", "t"},
-			{"recovered, downstream_key FROM guard.begin_request" + a + ", p_recovers => true)", "t " + downstream},
+			{"outcome FROM guard.open_request" + a + ")", "in_doubt"}, {"guard.hold('scope', 'key', recall()::bigint)", "t"},
+			{"recovered, downstream_key FROM guard.open_request" + a + ", p_recovers => true)", "t " + downstream},
 			{"guard.hold('scope', 'key', recall()::bigint)", "f"}, elapse("2 days"),
-			{"outcome FROM guard.begin_request" + b + ")", "in_doubt"}, {"guard.hold('scope', 'key', recall()::bigint + 1)", "t"},
+			{"outcome FROM guard.open_request" + b + ")", "in_doubt"}, {"guard.hold('scope', 'key', recall()::bigint + 1)", "t"},
 		},
-		"finish_request": {
+		"close_request with a stale fencing token": {
 			{"respond('408', (claim('408')).fence, 408, 'none', 'store 408')", "completed completed"},
 			{"respond('403', (claim('403')).fence, 403)", "completed completed"},
 			{"remember((claim()).fence)", ""}, stall, claim,

@@ -24,6 +24,7 @@ const (
 	NotStored           = "IK019"
 	InvalidNote         = "IK020"
 	InvalidReconciling  = "IK021"
+	KeyInDoubt          = "IK022"
 	InvalidCharge       = "IK101"
 	JournalIsAppendOnly = "IK102"
 	OrderHasCharges     = "IK103"
@@ -54,6 +55,7 @@ func SQLStates() map[string]string {
 		NotStored:           "not_stored",
 		InvalidNote:         "invalid_note",
 		InvalidReconciling:  "invalid_reconciling",
+		KeyInDoubt:          "key_in_doubt",
 		InvalidCharge:       "invalid_charge",
 		JournalIsAppendOnly: "journal_is_append_only",
 		OrderHasCharges:     "order_has_charges",

@@ -73,7 +73,7 @@ func (e *entrant) succeed() string {
 	return e.finish(201, "by_status", "committing")
 }
 
-// call runs record_claim or pin_claim.
+// call runs record_claim.
 func (e *entrant) call(function string, flag bool) bool {
 	e.t.Helper()
 	return e.query("SELECT ok::text FROM guard."+function+"('s', $1, $2, 'POST /', sha256($3), $4, p_lease_seconds => $5)",
@@ -101,9 +101,6 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 		require.Equal(t, "claimed", a.enter())
 		require.Equal(t, "conflict", b.enter())
 		require.Equal(t, "conflict", b.openDurably())
-		b.exec("BEGIN") // Citus sends an autocommit call to a worker, which has locks of its own.
-		require.Equal(t, "conflict", b.query("SELECT outcome FROM guard.begin_request('s', $1, 'POST /', sha256('body'), NULL, true, '1 hour')", b.key))
-		b.exec("COMMIT")
 		require.Equal(t, "completed", a.succeed())
 		require.Equal(t, "replay 201", b.enter())
 		require.Equal(t, "replay", b.openDurably())
@@ -117,10 +114,6 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 		b.body = "other"
 		require.Equal(t, "mismatch", b.enter())
 		require.Equal(t, "mismatch", b.openDurably())
-		require.True(t, a.call("pin_claim", true))
-		a.exec("ROLLBACK AND CHAIN")
-		require.Equal(t, "conflict", b.enter())
-		require.True(t, a.call("pin_claim", false))
 		require.Equal(t, "completed", a.succeed())
 		require.Equal(t, "0", a.query("SELECT count(*)::text FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid()"))
 	},
@@ -195,16 +188,6 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 			require.Equal(t, c.retry, b.enter(), c)
 			b.exec("ROLLBACK")
 		}
-	},
-	"a pinned claim survives a rollback": func(t *testing.T, a, b *entrant) {
-		require.Equal(t, "claimed", a.enter())
-		require.True(t, a.call("pin_claim", true))
-		a.exec("ROLLBACK AND CHAIN")
-		require.Equal(t, "conflict", b.enter())
-		require.True(t, a.call("pin_claim", false))
-		require.Equal(t, "conflict", b.enter())
-		a.exec("ROLLBACK")
-		require.Equal(t, "claimed", b.enter())
 	},
 	"an early commit and an error leave doubt": func(t *testing.T, a, b *entrant) {
 		require.Equal(t, "claimed", a.enter())

@@ -49,8 +49,11 @@ BEGIN
                                         WHERE lower(h.name COLLATE "C") = 'set-cookie');
     END IF;
     body := coalesce(p_body, '');
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     -- A fast path for the lease holder's success. It takes the lock of hold, and writes the row of complete_request.
-    IF p_status BETWEEN 200 AND 306 AND p_result IN ('by_status', 'success') AND jsonb_typeof(v_headers) = 'object'
+    IF p_status BETWEEN 200 AND 399 AND p_result IN ('by_status', 'success') AND jsonb_typeof(v_headers) = 'object'
         AND current_setting('transaction_isolation') = 'read committed'
     THEN
         UPDATE guard.idempotency_keys AS k
@@ -66,6 +69,10 @@ BEGIN
         IF FOUND THEN
             RETURN;
         END IF;
+    END IF;
+    -- The caller's own code has run, so its redirect is not that of a router, which by_status takes it for.
+    IF p_status IN (307, 308) AND coalesce(p_result, 'by_status') = 'by_status' THEN
+        p_result := 'success';
     END IF;
     -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
     IF guard.classify_result(p_result, p_status, false) = 'success' THEN
@@ -94,6 +101,7 @@ COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
 transaction that writes the work''s rows. p_headers is a JSON object. Its numbers become strings, its lists are joined
 with commas, and its nulls are left out. Set-Cookie is returned but never stored. A browser cannot read cookies that
 are joined, so set them on your response yourself.
-p_result is that of close_request: by default, a success or a decline is stored, and a 5xx leaves the key in doubt.
+p_result is that of close_request, except that 307 and 308 are successes. By default, a success or a decline is stored,
+and a 5xx leaves the key in doubt.
 A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
 stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';

@@ -1,6 +1,6 @@
 -- De-duplicates a webhook, queue message or job inside the caller's transaction.
 -- Locks: the key's row, if the result is true. A concurrent duplicate then waits until the caller's transaction ends.
-CREATE OR REPLACE FUNCTION guard.once(p_scope text, p_key text, p_ttl interval DEFAULT '30 days')
+CREATE OR REPLACE FUNCTION guard.once(p_scope text, p_key text, p_ttl interval DEFAULT '1095 days')
 RETURNS boolean
 LANGUAGE plpgsql
 VOLATILE
@@ -12,7 +12,7 @@ DECLARE
     v_claim guard.result;
 BEGIN
     v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => 'once', p_request_hash => sha256(''),
-                           p_lease => interval '1 second', p_ttl => p_ttl);
+                           p_lease => interval '1 second', p_ttl => p_ttl, p_recovers => true);
     IF v_claim.outcome = 'replay' THEN
         RETURN false;
     END IF;
@@ -28,5 +28,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.once(text, text, interval) IS
-'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
-that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
+'True the first time a key is seen, false for a duplicate within p_ttl: three years by default, and 1 second to 3650
+days. Call it in the transaction that does the work: a rollback forgets the key.
+Raises IK001, IK002, IK006, and IK015 if a request uses the key.';

@@ -34,7 +34,7 @@ BEGIN
                     USING ERRCODE = '2D000';
             END IF;
     END;
-    -- The claim must not inherit what a calling procedure has set for its own transaction, such as synchronous_commit.
+    -- The claim must not inherit what a calling procedure has set for its own transaction.
     -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
     COMMIT;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
@@ -57,4 +57,4 @@ object) and body: they are a replay or a refusal. Otherwise do the work, and pas
 p_scope identifies the caller. p_idempotency_key is the header as it arrived. p_target is the method, path and query, and
 p_request is the body; a retry must repeat both. p_attempt is a new UUID for each call, so that no cache can answer it.
 p_note and p_recovers are those of open_request_with_note, and so are the results downstream_key and check_first.
-Raises 2D000 inside a transaction, and IK001, IK003, IK005, IK006, IK017 and IK020 for invalid arguments.';
+Raises 2D000 inside a transaction, and IK001, IK003 to IK006, IK017 and IK020 for invalid arguments.';

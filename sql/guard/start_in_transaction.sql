@@ -44,11 +44,11 @@ BEGIN
             RAISE EXCEPTION 'p_lease_seconds must be 0.001 to 86400' USING ERRCODE = 'IK005';
         ELSIF (p_ttl_seconds BETWEEN p_lease_seconds AND 315360000) IS NOT TRUE THEN
             RAISE EXCEPTION 'p_ttl_seconds must be at least the lease and at most 3650 days' USING ERRCODE = 'IK006';
-        -- JavaScript and PHP write these texts for any parsed body, so all requests count as the same one. That is no
-        -- error, because Express 4 also gives a request without a body an empty object.
+        -- JavaScript and PHP write these texts for any parsed body, so all requests would count as the same one.
         ELSIF p_request = 'Array' OR p_request LIKE '[object %]' THEN
-            RAISE WARNING 'p_request is the placeholder for an object, so a request with another body would be replayed'
-                USING HINT = 'Pass the raw body, the parsed body as JSON, or an empty text if there is no body.';
+            RAISE EXCEPTION 'p_request is the placeholder for an object, and not the body of the request'
+                USING ERRCODE = 'IK004',
+                      HINT = 'Pass the raw body, the parsed body as JSON, or an empty text if there is no body.';
         END IF;
         IF v_key IS NULL OR coalesce(p_scope, '') = '' THEN
             SELECT * INTO status, headers, body

@@ -1,4 +1,4 @@
--- payonce: the guard alone, version 18.
+-- payonce: the guard alone, version 19.
 --
 -- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
 -- store the response with it, replay that response to every retry. Nothing
@@ -17,14 +17,14 @@
 --             except the procedures start and purge. PUBLIC can call none.
 -- Roles:      payonce_app, which cannot log in. It is not created if you name your own.
 -- Grants:     That role gets USAGE on the schema and its types, and EXECUTE on
---             abandon, begin_request, cancel_request, check_installation, claim,
---             close_request, close_requests, complete, complete_request, count_doubts,
---             detect_loss, enter_request, extend, extend_request, finish, finish_request,
---             hold, hold_request, inspect, is_distributed, is_held, is_recovering, once,
---             open_request, open_request_with_note, open_requests, pin_claim, purge,
---             purge_batch, purge_expired, purge_job, record_claim, record_commit, reference,
---             release, renew, renew_request, require_version, resolve_key, sqlstates, start,
---             start_in_transaction, stats, store_request, table_pages, unclaim, version
+--             abandon, cancel_request, check_installation, claim, close_request,
+--             close_requests, complete, complete_request, count_doubts, detect_loss,
+--             enter_request, extend, extend_request, finish, hold, hold_request, inspect,
+--             is_distributed, is_held, is_recovering, once, open_request,
+--             open_request_with_note, open_requests, purge, purge_batch, purge_expired,
+--             purge_job, record_claim, record_commit, reference, release, renew,
+--             renew_request, require_version, resolve_key, sqlstates, start,
+--             start_in_transaction, stats, store_request, table_pages, version
 -- Audit log:  log_statement = ddl logs nothing of this file, which is one DO statement.
 --             Run it with log_statement = all to log it.
 --
@@ -38,7 +38,6 @@
 -- | any work, by your own rules for failures and recovery   | claim                  | complete       |
 -- | writes to this database that have no response to replay | once                   | your COMMIT    |
 -- | a request whose claim cannot commit before its work     | enter_request          | store_request  |
--- | requests from release 0.3 packages (not for new code)   | begin_request          | finish_request |
 --
 -- Run this file as the role that will own the 'guard' schema. That role needs CREATE
 -- on the database, or must already own an empty schema of that name. If the schema
@@ -117,12 +116,12 @@ BEGIN
     END LOOP;
     IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
         EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 18 THEN
-            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 18', v_installed
+        IF v_installed > 19 THEN
+            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 19', v_installed
                 USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
     END IF;
-    PERFORM pg_catalog.set_config('payonce.had_version', coalesce(v_installed, 18)::text, true);
+    PERFORM pg_catalog.set_config('payonce.had_version', coalesce(v_installed, 19)::text, true);
     PERFORM pg_catalog.set_config('payonce.had', coalesce((
         SELECT pg_catalog.array_agg(o.oid)::text
           FROM (SELECT n.oid, n.oid FROM pg_catalog.pg_namespace AS n
@@ -167,7 +166,7 @@ BEGIN
             WHEN insufficient_privilege THEN
                 IF pg_catalog.to_regprocedure('guard.version()') IS NULL THEN
                     RAISE;
-                ELSIF guard.version() = 18 AND pg_catalog.has_function_privilege(
+                ELSIF guard.version() = 19 AND pg_catalog.has_function_privilege(
                     coalesce(nullif(c_named, ''), current_user), 'guard.claim'::pg_catalog.regproc::oid, 'EXECUTE')
                 THEN
                     RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by %', guard.version(),
@@ -180,7 +179,7 @@ END;
 $do$;
 
 -- Choose the role that gets access. The default, payonce_app, has members throughout the cluster, so it is not added
--- to a guard that was installed for named roles. Before 0.7.0, only the grants of such a guard show this.
+-- to a guard that was installed for named roles. If the schema has no comment that says so, its grants show it.
 -- If the owner revoked payonce_app's USAGE on the schema, that role does not get it back either.
 DO $do$
 DECLARE
@@ -598,158 +597,6 @@ COMMENT ON TABLE guard.upgrades IS 'One row for each upgrade of the guard to ver
 COMMENT ON COLUMN guard.upgrades.from_version IS 'The version of the guard that was replaced.';
 COMMENT ON COLUMN guard.upgrades.upgraded_at IS 'When the install ended. Earlier versions stored all older keys.';
 SET LOCAL check_function_bodies = off;
--- Earlier releases of the packages call this. Locks: the same as open_request.
-CREATE OR REPLACE FUNCTION guard.begin_request(
-    p_scope              text,
-    p_key                text,
-    p_target             text,
-    p_request_hash       bytea,
-    p_previous_hash      bytea DEFAULT NULL,
-    p_recovers           boolean DEFAULT false,
-    p_lease              interval DEFAULT '60 seconds',
-    p_ttl                interval DEFAULT '24 hours',
-    OUT outcome          text,
-    OUT fence            bigint,
-    OUT recovered        boolean,
-    OUT downstream_key   text,
-    OUT response_status  int,
-    OUT response_headers jsonb,
-    OUT response_body    bytea
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-SET lock_timeout = '250ms'
-AS $function$
-DECLARE
-    v_path  text := guard.request_path(p_target);
-    v_claim guard.result;
-BEGIN
-    -- The old packages that call this function set p_recovers for two kinds of route: those that can recover an
-    -- unfinished attempt, and those that run in one transaction. A server with a newer package may run the second kind
-    -- through enter_request, which takes advisory locks instead of writing a row for the key. Such a server may be
-    -- running this same request, so check those locks.
-    IF p_recovers AND NOT guard.lock_key(p_scope, p_key, p_target, p_request_hash, date_part('epoch', p_lease), clock_timestamp(), 'share') THEN
-        v_claim := guard.refuse_locked_key(p_scope, p_key, p_target, p_request_hash, p_previous_hash);
-    END IF;
-    v_claim := coalesce(v_claim, guard.claim_key(
-        p_scope => p_scope, p_key => p_key, p_request_path => v_path, p_request_hash => p_request_hash,
-        p_lease => least(p_lease, p_ttl), p_ttl => p_ttl, p_previous_hash => p_previous_hash,
-        p_retry => CASE WHEN p_recovers THEN 'unless_noted' ELSE 'never' END));
-    outcome := v_claim.outcome;
-    fence := v_claim.fence;
-    recovered := v_claim.recovered;
-    response_status := v_claim.response_status;
-    response_headers := v_claim.response_headers;
-    response_body := v_claim.response_body;
-    IF outcome = 'claimed' THEN
-        downstream_key := guard.downstream_key(p_scope, p_key, v_path, p_request_hash);
-    END IF;
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval) IS
-'An earlier form of open_request, with the same outcomes. It takes no claim token, and claims an unfinished key again only if
-p_recovers is set and the key has no note. End the request with finish_request.';
-
--- Earlier releases of the packages call this.
--- Locks: the key's row.
-CREATE OR REPLACE FUNCTION guard.finish_request(
-    p_scope        text,
-    p_key          text,
-    p_fence        bigint,
-    p_recovered    boolean,
-    p_target       text,
-    p_request_hash bytea,
-    p_status       int,
-    p_headers      jsonb,
-    p_body         bytea,
-    p_no_effect    boolean DEFAULT false,
-    p_transaction  text DEFAULT 'none',
-    p_recovers     boolean DEFAULT false,
-    p_store_408    boolean DEFAULT false,
-    p_ttl          interval DEFAULT '24 hours'
-)
-RETURNS guard.result
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    -- Callers of finish_request expect the lease to end after a timeout status (408, 503 or 504). But if p_recovers is
-    -- true (the route can recover an unfinished attempt), end_request keeps the lease for these statuses. Passing
-    -- 'unknown' as p_result makes end_request end the lease.
-    RETURN guard.end_request(
-        p_scope => p_scope, p_key => p_key, p_fence => p_fence, p_recovered => p_recovered, p_target => p_target,
-        p_request_hash => p_request_hash, p_status => p_status, p_headers => p_headers, p_body => p_body,
-        p_result => CASE WHEN p_no_effect THEN 'no_effect'
-                         WHEN p_recovers AND (p_status IN (503, 504) OR p_status = 408 AND p_store_408 IS NOT TRUE) THEN 'unknown'
-                         ELSE 'by_status' END,
-        p_transaction => p_transaction, p_recovers => p_recovers, p_store_408 => p_store_408, p_ttl => p_ttl);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval) IS
-'An earlier form of close_request, with the same outcomes. The result is no_effect if p_no_effect is set, and by_status
-otherwise. It never keeps the lease after a 408, 503 or 504.';
-
--- Locks: the same as lock_key.
-CREATE OR REPLACE FUNCTION guard.pin_claim(
-    p_scope         text,
-    p_key           text,
-    p_ticket        text,
-    p_target        text,
-    p_request_hash  bytea,
-    p_pinned        boolean,
-    p_lease_seconds double precision DEFAULT 60,
-    OUT ok          boolean
-)
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    ok := guard.lock_key(p_scope, p_key, p_target, p_request_hash, p_lease_seconds, guard.read_ticket(p_ticket),
-                         CASE WHEN p_pinned THEN 'pin' ELSE 'unpin' END);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.pin_claim(text, text, text, text, bytea, boolean, double precision) IS
-'Carries the claim of enter_request across a full rollback, for a transaction that wrote before its savepoint. Call it with
-p_pinned = true, then ROLLBACK AND CHAIN, and then call it with false. The chain keeps the server connection behind PgBouncer.
-Returns false if another session has locked the key. Raises IK017.';
-
--- Undoes a claim that committed although its caller got no reply. This function exists only for earlier releases of
--- the packages and the proxy.
--- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
-CREATE OR REPLACE FUNCTION guard.unclaim(p_scope text, p_key text, p_ttl interval)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    IF (extract(microseconds FROM p_ttl) % 1000000 <> 0) IS NOT TRUE THEN
-        RAISE EXCEPTION 'p_ttl must have microseconds by which the claim is known' USING ERRCODE = 'IK006';
-    END IF;
-    RETURN guard.undo_claim(p_scope => p_scope, p_key => p_key, p_token => NULL, p_ttl => p_ttl);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.unclaim(text, text, interval) IS
-'Undoes a claim whose result was lost, so that a retry can start at once. New code should use cancel_request. The claim is
-identified by its p_ttl alone, which must therefore have random microseconds. Returns false, and changes nothing, if there
-is no such claim. Raises IK001, IK002, and IK006 for a TTL of whole seconds.';
-
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.finish(
     p_ticket    text,
@@ -801,8 +648,11 @@ BEGIN
                                         WHERE lower(h.name COLLATE "C") = 'set-cookie');
     END IF;
     body := coalesce(p_body, '');
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     -- A fast path for the lease holder's success. It takes the lock of hold, and writes the row of complete_request.
-    IF p_status BETWEEN 200 AND 306 AND p_result IN ('by_status', 'success') AND jsonb_typeof(v_headers) = 'object'
+    IF p_status BETWEEN 200 AND 399 AND p_result IN ('by_status', 'success') AND jsonb_typeof(v_headers) = 'object'
         AND current_setting('transaction_isolation') = 'read committed'
     THEN
         UPDATE guard.idempotency_keys AS k
@@ -818,6 +668,10 @@ BEGIN
         IF FOUND THEN
             RETURN;
         END IF;
+    END IF;
+    -- The caller's own code has run, so its redirect is not that of a router, which by_status takes it for.
+    IF p_status IN (307, 308) AND coalesce(p_result, 'by_status') = 'by_status' THEN
+        p_result := 'success';
     END IF;
     -- The caller's transaction may contain its order. Only an error keeps a second order from committing.
     IF guard.classify_result(p_result, p_status, false) = 'success' THEN
@@ -846,7 +700,8 @@ COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
 transaction that writes the work''s rows. p_headers is a JSON object. Its numbers become strings, its lists are joined
 with commas, and its nulls are left out. Set-Cookie is returned but never stored. A browser cannot read cookies that
 are joined, so set them on your response yourself.
-p_result is that of close_request: by default, a success or a decline is stored, and a 5xx leaves the key in doubt.
+p_result is that of close_request, except that 307 and 308 are successes. By default, a success or a decline is stored,
+and a 5xx leaves the key in doubt.
 A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
 stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
 
@@ -907,7 +762,7 @@ BEGIN
          format('The role %I may not call %s of the guard''s routines, such as guard.%s.',
                 p_role, cardinality(v_denied), v_denied[1]),
          format('Run as the owner: SELECT guard.grant_access(%L);', p_role)),
-        -- Only a warning, because a reconciler in SQL, or in a package of 0.7.0, needs no more than settle_doubt.
+        -- Only a warning, because a reconciler in SQL needs no more than settle_doubt.
         (has_function_privilege(p_role, 'guard.settle_doubt'::regproc::oid, 'EXECUTE')
          AND NOT has_function_privilege(p_role, 'guard.settle_doubt_with_remark'::regproc::oid, 'EXECUTE'),
          'reconciler_grant_missing', 'warning',
@@ -921,9 +776,6 @@ BEGIN
         (v_keyless IS NOT NULL, 'primary_key_missing', 'error',
          'A table of the guard has no primary key, so calls that write to it can fail.',
          'Run as the owner: ' || v_keyless),
-        (current_setting('synchronous_commit') = 'off', 'synchronous_commit_off', 'warning',
-         'synchronous_commit is off, so a crash can lose a claim, and its retry then charges again.',
-         'Set synchronous_commit = on for the connections that call the guard.'),
         (current_setting('fsync') = 'off' AND guard.detect_platform() IS NULL, 'fsync_off', 'warning',
          'fsync is off, so a power failure can lose keys.', 'Set fsync = on in production.'),
         (current_setting('full_page_writes') = 'off' AND guard.detect_platform() IS NULL,
@@ -956,7 +808,7 @@ COMMENT ON FUNCTION guard.check_installation(text) IS
 'Returns one row for each problem of this installation, with its remedy. It checks the settings of the current session,
 and the grants of p_role, which is the caller by default. The codes, by severity:
   error    grants_missing, open_to_public, primary_key_missing
-  warning  synchronous_commit_off, fsync_off, full_page_writes_off, keys_unlogged, indexes_missing, purge_job_failing,
+  warning  fsync_off, full_page_writes_off, keys_unlogged, indexes_missing, purge_job_failing,
            not_purged (a key expired more than two days ago), notes_overdue (see count_doubts),
            reconciler_grant_missing (the role may call settle_doubt, but not settle_doubt_with_remark)';
 
@@ -1026,7 +878,7 @@ BEGIN
            AND p.proname NOT IN ('open_request', 'open_request_with_note')
            -- These functions must run on the same node as the application's transaction, because they rely on that
            -- node's advisory locks and synchronous standby.
-           AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')
+           AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim')
          ORDER BY p.proname <> 'claim', p.proname -- claim is first: the others need its result type on the workers
     LOOP
         IF v_function.by_key THEN
@@ -1115,10 +967,10 @@ BEGIN
       FROM (VALUES
                ('service', ARRAY['claim', 'open_request'], ARRAY[
                    'start', 'start_in_transaction', 'finish', 'renew',
-                   'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'once',
+                   'complete', 'release', 'extend', 'abandon', 'hold', 'is_held', 'inspect', 'once',
                    'close_request', 'record_commit', 'extend_request', 'renew_request', 'hold_request',
-                   'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
-                   'enter_request', 'store_request', 'record_claim', 'pin_claim', 'complete_request',
+                   'cancel_request', 'open_requests', 'close_requests',
+                   'enter_request', 'store_request', 'record_claim', 'complete_request',
                    'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
                    'version', 'require_version', 'check_installation', 'stats', 'count_doubts', 'sqlstates',
                    'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference',
@@ -1216,7 +1068,7 @@ BEGIN
         ('IK001', 'invalid_scope', 'the scope is null, empty or longer than 255 characters'),
         ('IK002', 'invalid_key', 'the key is null, empty or longer than 255 characters'),
         ('IK003', 'invalid_request_path', 'the request path is null, empty or longer than 2048 characters'),
-        ('IK004', 'invalid_request_hash', 'the request hash is not 32 bytes'),
+        ('IK004', 'invalid_request_hash', 'the request hash is not 32 bytes, or the request is only a placeholder'),
         ('IK005', 'invalid_lease', 'the lease is not above 0 and at most 1 day'),
         ('IK006', 'invalid_ttl', 'the time to live is shorter than the lease or longer than 3650 days'),
         ('IK007', 'invalid_fence', 'the fence is null'),
@@ -1234,6 +1086,7 @@ BEGIN
         ('IK019', 'not_stored', 'the response was not stored, so the transaction must not commit'),
         ('IK020', 'invalid_note', 'the note is not a JSON object of at most 2048 bytes'),
         ('IK021', 'invalid_reconciling', 'a verdict, its ticket or the step of a reference is invalid'),
+        ('IK022', 'key_in_doubt', 'claim found a key in doubt, and p_recovers is null'),
         ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
         ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
         ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),
@@ -1253,7 +1106,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 18;
+    RETURN 19;
 END;
 $function$;
 
@@ -1505,7 +1358,8 @@ CREATE OR REPLACE FUNCTION guard.claim(
     p_request_path text,
     p_request_hash bytea,
     p_lease        interval DEFAULT '60 seconds',
-    p_ttl          interval DEFAULT '24 hours'
+    p_ttl          interval DEFAULT '24 hours',
+    p_recovers     boolean DEFAULT NULL
 )
 RETURNS guard.result
 LANGUAGE plpgsql
@@ -1515,25 +1369,37 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_result guard.result := guard.claim_key(p_scope, p_key, p_request_path, p_request_hash, p_lease, p_ttl, 'unless_noted');
+    v_result guard.result := guard.claim_key(p_scope, p_key, p_request_path, p_request_hash, p_lease, p_ttl,
+                                             CASE WHEN NOT p_recovers THEN 'never' ELSE 'unless_noted' END);
 BEGIN
-    IF v_result.outcome = 'in_doubt' THEN
-        v_result.outcome := 'conflict';
-        v_result.recovered := false;
-        v_result.retry_after_ms := 1000;
+    IF v_result.recovered THEN
+        IF v_result.outcome = 'in_doubt' THEN
+            v_result.recovered := false;
+            IF p_recovers IS NOT FALSE THEN
+                v_result.outcome := 'conflict';
+                v_result.retry_after_ms := 1000;
+            END IF;
+        ELSIF p_recovers IS NULL THEN -- The error also undoes the claim.
+            RAISE EXCEPTION 'an earlier attempt with this key did not finish, and p_recovers does not say what to do'
+                USING ERRCODE = 'IK022',
+                      HINT = 'Pass p_recovers => true if your code checks what that attempt did when recovered is '
+                             'true. Pass p_recovers => false to get the outcome in_doubt.';
+        END IF;
     END IF;
     RETURN v_result;
 END;
 $function$;
 
-COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) IS
+COMMENT ON FUNCTION guard.claim(text, text, text, bytea, interval, interval, boolean) IS
 'Claims an idempotency key before the work is done. The outcome is one of:
-  claimed   Do the work, then call complete, release or abandon with fence, the fencing token. If recovered is true, an
-            earlier attempt did not finish: check what it did, for example at the provider, before repeating the work.
+  claimed   Do the work, then call complete, release or abandon with fence, the fencing token.
   replay    The work is done. Send response_status, response_headers and response_body.
   conflict  Another attempt is running, or the key has a note and awaits its reconciler. Respond with 409; the client
             may retry after retry_after_ms.
   mismatch  The key was used with another path or body. Respond with 422.
+  in_doubt  Only if p_recovers is false: an earlier attempt did not finish. Respond with 409.
+p_recovers decides about a key whose earlier attempt did not finish. With true, it is claimed and recovered is true:
+check what that attempt did, for example at the provider, before repeating the work. With null, the call raises IK022.
 p_lease is how long the claim is held: 60 seconds by default, more than 0 and at most 1 day. p_ttl is how long the key is
 kept: 24 hours by default, at least p_lease and at most 3650 days.
 Raises IK001 to IK006 for invalid arguments, and IK010 if other transactions change the key 100 times during the call.';
@@ -1566,6 +1432,9 @@ BEGIN
     END IF;
     IF jsonb_typeof(p_headers) <> 'object' THEN
         RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
+    END IF;
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
     END IF;
 
     -- The TTL restarts at completion, so that the response is replayed even if the work took longer than the TTL. The
@@ -1810,6 +1679,9 @@ DECLARE
 BEGIN
     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     -- Try the insert before any lookup, for two reasons:
     --   - If another attempt is still committing this key, an insert waits for it, whereas a lookup would miss its
     --     row.
@@ -2045,16 +1917,13 @@ DECLARE
     v_now      bigint;
 BEGIN
     CASE p_action
-    WHEN 'take', 'unpin' THEN
+    WHEN 'take' THEN
         -- Take the deadline lock before the presence lock. Another session that finds our presence lock in pg_locks
         -- can then also read when our lease ends.
         v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
                          WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
                          WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
                          ELSE pg_try_advisory_xact_lock_shared(v_presence) END;
-    WHEN 'pin' THEN
-        RETURN pg_try_advisory_lock(v_this) AND pg_try_advisory_lock(v_next)
-           AND pg_try_advisory_lock_shared(v_deadline) AND pg_try_advisory_lock_shared(v_presence);
     WHEN 'share' THEN
         v_locked := pg_try_advisory_xact_lock_shared(v_this);
         IF v_locked THEN
@@ -2076,11 +1945,12 @@ BEGIN
                AND l.classid = v_key::oid AND l.objid <> v_request::oid AND d.datname = current_database());
     END CASE;
 
-    IF p_action = 'unpin' THEN
-        PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
     -- Usually no other session holds the presence lock. To check that without reading pg_locks, try to take the lock
     -- exclusively. The same expression releases it again, so that a cancelled query cannot leave it held.
-    ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
+    IF (CASE WHEN NOT v_locked THEN false
+             WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence)
+             ELSE true END)
+    THEN
         -- Another session may be using the key. Every such session has the key's presence lock, so look for that lock
         -- in pg_locks. Return false (the key is busy) in either of these situations:
         --   - The other session is running a request, and its lease has not expired. Such a session also has a
@@ -2102,8 +1972,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, timestamptz, text) IS
-'Internal: take locks the key for this transaction, and share keeps it from being taken. pin and unpin move the lock to the
-session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
+'Internal: take locks the key for this transaction, and share keeps it from being taken. Each returns false if
+another session has the key. compare returns false if that session runs another request.';
 
 -- Makes a dry run of a claim: it calls claim_key and rolls back the writes. The rollback also releases the lock on
 -- the key's row. If the handler's transaction kept that lock, a handler that hangs would block the key forever.
@@ -2333,7 +2203,7 @@ Raises the errors of enter_request and close_request, IK017 for an invalid ticke
 
 -- De-duplicates a webhook, queue message or job inside the caller's transaction.
 -- Locks: the key's row, if the result is true. A concurrent duplicate then waits until the caller's transaction ends.
-CREATE OR REPLACE FUNCTION guard.once(p_scope text, p_key text, p_ttl interval DEFAULT '30 days')
+CREATE OR REPLACE FUNCTION guard.once(p_scope text, p_key text, p_ttl interval DEFAULT '1095 days')
 RETURNS boolean
 LANGUAGE plpgsql
 VOLATILE
@@ -2345,7 +2215,7 @@ DECLARE
     v_claim guard.result;
 BEGIN
     v_claim := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => 'once', p_request_hash => sha256(''),
-                           p_lease => interval '1 second', p_ttl => p_ttl);
+                           p_lease => interval '1 second', p_ttl => p_ttl, p_recovers => true);
     IF v_claim.outcome = 'replay' THEN
         RETURN false;
     END IF;
@@ -2361,8 +2231,9 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.once(text, text, interval) IS
-'True the first time a key is seen, false for a duplicate within p_ttl (1 second to 3650 days). Call it in the transaction
-that does the work: a rollback forgets the key. Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
+'True the first time a key is seen, false for a duplicate within p_ttl: three years by default, and 1 second to 3650
+days. Call it in the transaction that does the work: a rollback forgets the key.
+Raises IK001, IK002, IK006, and IK015 if a request uses the key.';
 
 -- A search derives the downstream key of every row that it reads. This copy of guard.downstream_key's formula spares it
 -- two function calls for each.
@@ -2625,6 +2496,9 @@ DECLARE
     v_now timestamptz := clock_timestamp();
     v_row guard.idempotency_keys;
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
     PERFORM guard.check_operator(p_actor, p_reason);
     SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key FOR UPDATE;
@@ -2718,6 +2592,9 @@ SET enable_seqscan = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     -- Deleting every key of a scope needs p_whole_scope. A null p_key is not enough, because an
     -- unset variable in a script also arrives as null.
     IF p_whole_scope AND p_key IS NOT NULL THEN
@@ -3076,6 +2953,9 @@ DECLARE
     v_released guard.idempotency_keys;
     v_now      timestamptz;
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
     IF p_action IS NULL OR p_action NOT IN ('release', 'resolve') THEN
         RAISE EXCEPTION 'p_action must be release or resolve' USING ERRCODE = 'IK014';
@@ -3524,7 +3404,7 @@ BEGIN
 
     v_single := rtrim(array_to_string(v_parts[1 : v_period], ','));
     v_are_ids := btrim(v_key, '0123456789,') = '' AND length(v_single) < 16;
-    -- Only release 0.8.0, which is version 17, took joined IDs for copies. Its keys are recognized by their fence,
+    -- A key that version 17 of the guard stored may stand for joined IDs. Such keys are recognized by their fence,
     -- which starts at the time of the first claim. Unlike created_at, it is not reset when an expired key runs again.
     IF v_are_ids THEN
         SELECT (date_part('epoch', u.upgraded_at) * 1000000)::bigint INTO v_before
@@ -3535,7 +3415,7 @@ BEGIN
         END IF;
     END IF;
 
-    -- Releases up to 0.7.0 took the joined copies for a key of their own. Such a key stays in use while it is stored.
+    -- The joined copies may be stored as a key of their own. Such a key stays in use while it is stored.
     v_now := clock_timestamp();
     FOR v_copies IN REVERSE v_count / v_period .. CASE WHEN v_are_ids THEN 1 ELSE 2 END LOOP
         v_joined := rtrim(array_to_string(v_parts[1 : v_copies * v_period], ','));
@@ -3555,7 +3435,7 @@ COMMENT ON FUNCTION guard.resolve_key(text, text) IS
 'Returns the key to claim for an Idempotency-Key header, or null if the header is invalid. An unquoted header that joins
 copies of one key with commas means that key, unless the scope has already stored the joined copies.
 A header of only digits and commas, such as 7,7, is a key of its own if the repeated part has under 16 characters. It
-means 7 only while the scope has a key 7 that was stored before an upgrade from release 0.8.0.
+means 7 only while the scope has a key 7 that was stored by version 17 of the guard.
 start calls this function itself. Other callers need it only for a header that contains a comma.';
 
 -- pg_cron lives in the one database that cron.database_name names:
@@ -3928,8 +3808,8 @@ schedule is null if there is no job, and active shows whether pg_cron runs it. l
 last_message and last_run_at describe the newest finished run; pg_cron before 1.6.3 records no time if it cannot connect.
 log_rows counts the rows that both jobs have in pg_cron''s run log.';
 
--- pg_cron replaces a job that has the same name and owner, so each schema needs a name of its own. Releases before
--- 0.7.0 used payonce-purge for any schema, so an existing job is recognized by its command.
+-- pg_cron replaces a job that has the same name and owner, so each schema needs a name of its own. An existing job
+-- named payonce-purge may belong to any schema, so it is recognized by its command.
 CREATE OR REPLACE FUNCTION guard.purge_job_name()
 RETURNS text
 LANGUAGE plpgsql
@@ -4166,6 +4046,9 @@ AS $function$
 DECLARE
     v_row guard.idempotency_keys;
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
     IF p_ticket !~ '^[0-9]+:(early|quiet|final)$' THEN
         RAISE EXCEPTION 'p_ticket must be the ticket that next_doubt returned, or null' USING ERRCODE = 'IK021';
@@ -4610,6 +4493,9 @@ AS $function$
 DECLARE
     v_lineage text := guard.get_lineage();
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO UPDATE SET stamp = excluded.stamp;
     -- detect_loss expects stamp to equal the row's xmin, so copy the xmin that the statement above gave the row.
     -- pg_current_xact_id() would be wrong inside a savepoint, where xmin is the subtransaction's ID.
@@ -4655,11 +4541,29 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
+DECLARE
+    v_row guard.idempotency_keys;
 BEGIN
     IF (octet_length(p_token) = 16) IS NOT TRUE THEN
         RAISE EXCEPTION 'p_token must be the 16 bytes that were passed to open_request' USING ERRCODE = 'IK017';
     END IF;
-    ok := guard.undo_claim(p_scope => p_scope, p_key => p_key, p_token => p_token, p_ttl => NULL);
+    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
+    -- Wait for any transaction that is still inserting this key, so that the SELECT below sees its row. The INSERT in
+    -- holder_row does the waiting. Its result is not needed, so pass a fencing token that no row has.
+    PERFORM guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => -1);
+    SELECT * INTO v_row
+      FROM guard.idempotency_keys AS k
+     WHERE k.scope = p_scope AND k.key = p_key
+       FOR UPDATE;
+    IF v_row.claim_token IS DISTINCT FROM p_token THEN
+        ok := false;
+    -- If this claim was a takeover, or the key has recorded effects, work may already have been done. Leave the key in
+    -- doubt instead of deleting it.
+    ELSIF v_row.created_at < v_row.locked_at OR v_row.has_effects THEN
+        ok := guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
+    ELSE
+        ok := guard.release(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
+    END IF;
 END;
 $function$;
 
@@ -4787,6 +4691,9 @@ BEGIN
     IF guard.is_distributed() THEN
         RETURN;
     END IF;
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     RETURN QUERY
     UPDATE guard.idempotency_keys AS k
        SET response_status = m.status,
@@ -4835,6 +4742,9 @@ DECLARE
     v_now    timestamptz := clock_timestamp();
     v_result guard.result;
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     -- A fast path for the lease holder. It writes the same row as end_request.
     IF p_status BETWEEN 100 AND 599 AND p_body IS NOT NULL AND jsonb_typeof(p_headers) = 'object'
         AND current_setting('transaction_isolation') = 'read committed'
@@ -5034,6 +4944,9 @@ BEGIN
         -- With p_transactional, another session may be running this request through enter_request. That session would
         -- hold the key's "presence" advisory lock (see lock_key), so insert the row only if that lock is free.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
+            IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+                SET LOCAL synchronous_commit = on;
+            END IF;
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
                 scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at,
@@ -5157,6 +5070,9 @@ BEGIN
         OR guard.is_distributed()
     THEN
         RETURN;
+    END IF;
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
     END IF;
     WITH valid AS (
         SELECT m.*
@@ -5366,6 +5282,8 @@ COMMENT ON FUNCTION guard.check_replay(text, text, text, guard.result) IS
 -- Standbys: if a commit's wait for the synchronous standby was cancelled, its rows are visible here, but a failover can
 -- still lose them. A function that bases its result on a row without writing to it therefore emits an empty WAL
 -- message. The caller's commit then waits until the standby has everything before that message, including the row.
+-- Durability: a claim that a crash loses would let its retry do the work again. Every function that writes a claim,
+-- a response or a decision therefore makes its transaction wait for the disk, even if synchronous_commit is off.
 -- Plans: a session caches its query plans, and a plan that was made while the table was small may scan the whole table.
 -- Every function that looks up one key therefore turns enable_seqscan off.
 CREATE OR REPLACE FUNCTION guard.claim_key(
@@ -5402,6 +5320,10 @@ BEGIN
     IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
         PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
                                   p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+    END IF;
+
+    IF current_setting('synchronous_commit') = 'off' THEN
+        SET LOCAL synchronous_commit = on;
     END IF;
 
     -- The loop repeats only if another transaction changed the key between two statements.
@@ -5659,7 +5581,8 @@ BEGIN
         -- attempt is running or has finished.
         IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
             v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
-                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
+                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'),
+                                    p_ttl => p_ttl, p_recovers => true);
             IF v_result.outcome = 'claimed' THEN
                 v_recovered := v_result.recovered;
                 v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,
@@ -5832,7 +5755,7 @@ COMMENT ON FUNCTION guard.request_path(text) IS
 --   never          Never.
 --   transactional  If the earlier attempt committed no work (see record_commit), and there is no note.
 --   recovers       Always. With a note, only while the provider still remembers the first attempt's idempotency key.
---   unless_noted   If there is no note. This is for callers that cannot say whether they recover.
+--   unless_noted   If there is no note. This is for callers that cannot read a note.
 -- Locks: the caller has locked the key's row.
 CREATE OR REPLACE FUNCTION guard.take_over(
     p_scope        text,
@@ -5938,47 +5861,6 @@ $function$;
 COMMENT ON FUNCTION guard.take_over IS
 'Internal: returns claimed, in_doubt or other_schema for a key whose lease or TTL has expired.';
 
--- Undoes a claim whose caller never received the fencing token, so the claim must be identified in another way. Two
--- functions call undo_claim:
---   - cancel_request passes the claim's random token (p_token).
---   - The older unclaim passes the claim's exact TTL (p_ttl). Its callers add random microseconds to each TTL, so that
---     the TTL identifies one claim.
---
--- Locks: the key's row. If another transaction is still committing a claim of the key, this call waits for it.
-CREATE OR REPLACE FUNCTION guard.undo_claim(p_scope text, p_key text, p_token bytea, p_ttl interval)
-RETURNS boolean
-LANGUAGE plpgsql
-VOLATILE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-SET enable_seqscan = off
-AS $function$
-DECLARE
-    v_row guard.idempotency_keys;
-BEGIN
-    PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
-    -- Wait for any transaction that is still inserting this key, so that the SELECT below sees its row. The INSERT in
-    -- holder_row does the waiting. Its result is not needed, so pass a fencing token that no row has.
-    PERFORM guard.holder_row(p_scope => p_scope, p_key => p_key, p_fence => -1);
-    SELECT * INTO v_row
-      FROM guard.idempotency_keys AS k
-     WHERE k.scope = p_scope AND k.key = p_key
-       FOR UPDATE;
-    IF (v_row.claim_token = p_token OR v_row.expires_at = v_row.locked_at + p_ttl) IS NOT TRUE THEN
-        RETURN false;
-    END IF;
-    -- If this claim was a takeover, or the key has recorded effects, work may already have been done. Leave the key in
-    -- doubt instead of deleting it.
-    IF v_row.created_at < v_row.locked_at OR v_row.has_effects THEN
-        RETURN guard.abandon(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
-    END IF;
-    RETURN guard.release(p_scope => p_scope, p_key => p_key, p_fence => v_row.fence);
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.undo_claim(text, text, bytea, interval) IS
-'Internal: the rules of cancel_request and unclaim.';
-
 -- A procedure that commits can neither be SECURITY DEFINER nor set its search_path, so this one qualifies every name.
 -- Its results are INOUT parameters with defaults, because CALL would need a placeholder for each OUT parameter.
 CREATE OR REPLACE PROCEDURE guard.start(
@@ -6015,7 +5897,7 @@ BEGIN
                     USING ERRCODE = '2D000';
             END IF;
     END;
-    -- The claim must not inherit what a calling procedure has set for its own transaction, such as synchronous_commit.
+    -- The claim must not inherit what a calling procedure has set for its own transaction.
     -- Above READ COMMITTED, a concurrent duplicate could get 40001 instead of a response.
     COMMIT;
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
@@ -6038,7 +5920,7 @@ object) and body: they are a replay or a refusal. Otherwise do the work, and pas
 p_scope identifies the caller. p_idempotency_key is the header as it arrived. p_target is the method, path and query, and
 p_request is the body; a retry must repeat both. p_attempt is a new UUID for each call, so that no cache can answer it.
 p_note and p_recovers are those of open_request_with_note, and so are the results downstream_key and check_first.
-Raises 2D000 inside a transaction, and IK001, IK003, IK005, IK006, IK017 and IK020 for invalid arguments.';
+Raises 2D000 inside a transaction, and IK001, IK003 to IK006, IK017 and IK020 for invalid arguments.';
 
 -- Locks: the same as open_request_with_note.
 CREATE OR REPLACE FUNCTION guard.start_in_transaction(
@@ -6086,11 +5968,11 @@ BEGIN
             RAISE EXCEPTION 'p_lease_seconds must be 0.001 to 86400' USING ERRCODE = 'IK005';
         ELSIF (p_ttl_seconds BETWEEN p_lease_seconds AND 315360000) IS NOT TRUE THEN
             RAISE EXCEPTION 'p_ttl_seconds must be at least the lease and at most 3650 days' USING ERRCODE = 'IK006';
-        -- JavaScript and PHP write these texts for any parsed body, so all requests count as the same one. That is no
-        -- error, because Express 4 also gives a request without a body an empty object.
+        -- JavaScript and PHP write these texts for any parsed body, so all requests would count as the same one.
         ELSIF p_request = 'Array' OR p_request LIKE '[object %]' THEN
-            RAISE WARNING 'p_request is the placeholder for an object, so a request with another body would be replayed'
-                USING HINT = 'Pass the raw body, the parsed body as JSON, or an empty text if there is no body.';
+            RAISE EXCEPTION 'p_request is the placeholder for an object, and not the body of the request'
+                USING ERRCODE = 'IK004',
+                      HINT = 'Pass the raw body, the parsed body as JSON, or an empty text if there is no body.';
         END IF;
         IF v_key IS NULL OR coalesce(p_scope, '') = '' THEN
             SELECT * INTO status, headers, body
@@ -6143,7 +6025,6 @@ DECLARE
     c_schemas  CONSTANT text[] := ARRAY['guard'];
     c_routines CONSTANT pg_catalog.regprocedure[] := ARRAY[
         'guard.abandon(text, text, bigint)',
-        'guard.begin_request(text, text, text, bytea, bytea, boolean, interval, interval)',
         'guard.build_downstream_key()',
         'guard.build_reference_search(text, text[])',
         'guard.build_response(text, int, text, bytea)',
@@ -6155,7 +6036,7 @@ DECLARE
         'guard.check_installation(text)',
         'guard.check_operator(text, text)',
         'guard.check_replay(text, text, text, guard.result)',
-        'guard.claim(text, text, text, bytea, interval, interval)',
+        'guard.claim(text, text, text, bytea, interval, interval, boolean)',
         'guard.claim_key(text, text, text, bytea, interval, interval, text, bytea, bytea, text, jsonb)',
         'guard.claim_ticket(text, text, text, text, bytea, bytea, double precision, double precision)',
         'guard.classify_key(record, text, bytea, bytea, timestamptz, timestamptz)',
@@ -6179,7 +6060,6 @@ DECLARE
         'guard.find_downstream_key(text, text, text, bytea, bytea, boolean)',
         'guard.find_renewal(text, text, bigint)',
         'guard.finish(text, int, text, text, text)',
-        'guard.finish_request(text, text, bigint, boolean, text, bytea, int, jsonb, bytea, boolean, text, boolean, boolean, interval)',
         'guard.get_contract()',
         'guard.get_lineage()',
         'guard.grant_access(text, text)',
@@ -6211,7 +6091,6 @@ DECLARE
         'guard.operator_take_attempt(text, text, bigint, text, text, text, boolean)',
         'guard.parse_key(text)',
         'guard.parse_ticket(text)',
-        'guard.pin_claim(text, text, text, text, bytea, boolean, double precision)',
         'guard.preview_claim(text, text, text, bytea, bytea, interval, interval, text)',
         'guard.purge(int, int, interval, float8)',
         'guard.purge_batch(int, timestamptz, interval)',
@@ -6245,13 +6124,16 @@ DECLARE
         'guard.store_request(text, text, text, text, bytea, int, text, bytea, text, text, boolean, bytea, double precision, double precision)',
         'guard.table_pages()',
         'guard.take_over(text, text, text, bytea, interval, interval, text, bytea, text, jsonb, boolean, boolean)',
-        'guard.unclaim(text, text, interval)',
-        'guard.undo_claim(text, text, bytea, interval)',
         'guard.unschedule_purge()',
         'guard.version()']::text[];
     -- The functions that only earlier releases have.
     c_retired  CONSTANT text[] := ARRAY[
-        'guard.claim_request']::text[];
+        'guard.begin_request',
+        'guard.claim_request',
+        'guard.finish_request',
+        'guard.pin_claim',
+        'guard.unclaim',
+        'guard.undo_claim']::text[];
     -- The tables, views and types.
     c_tables   CONSTANT text[] := ARRAY[
         'guard.continuity',
@@ -6262,7 +6144,7 @@ DECLARE
         'guard.renewals',
         'guard.result',
         'guard.upgrades']::text[];
-    c_gone     CONSTANT text := 'Gone since version 18.';
+    c_gone     CONSTANT text := 'Gone since version 19.';
     c_had      CONSTANT pg_catalog.oid[] := pg_catalog.current_setting('payonce.had');
     -- The service's role, or null if this install grants nothing to a new role.
     c_app      CONSTANT pg_catalog.oid := (
@@ -6420,7 +6302,7 @@ $do$;
 INSERT INTO guard.upgrades (from_version, upgraded_at)
 SELECT had.version, pg_catalog.clock_timestamp()
   FROM (VALUES (pg_catalog.current_setting('payonce.had_version')::int)) AS had (version)
- WHERE had.version < 18
+ WHERE had.version < 19
     ON CONFLICT DO NOTHING;
 
 -- Gives the service's role its access. The role payonce_app is missing if the schema's owner may not create roles.

@@ -53,9 +53,8 @@ func Receive(pool *pgxpool.Pool, provider Provider) http.Handler {
 
 // credit credits a new payment to an order that has no credit yet. That check still holds after a key has expired.
 func credit(ctx context.Context, tx pgx.Tx, scope string, payment Payment) error {
-	// The TTL must outlast the last delivery. Alipay's TRADE_FINISHED can come a year after the payment.
 	var isFirst bool
-	err := tx.QueryRow(ctx, "SELECT guard.once($1, $2, '2 years')", scope, payment.Key).Scan(&isFirst)
+	err := tx.QueryRow(ctx, "SELECT guard.once($1, $2)", scope, payment.Key).Scan(&isFirst)
 	if err != nil || !isFirst {
 		return err
 	}

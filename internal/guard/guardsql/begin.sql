@@ -37,7 +37,7 @@ END;
 $do$;
 
 -- Choose the role that gets access. The default, payonce_app, has members throughout the cluster, so it is not added
--- to a guard that was installed for named roles. Before 0.7.0, only the grants of such a guard show this.
+-- to a guard that was installed for named roles. If the schema has no comment that says so, its grants show it.
 -- If the owner revoked payonce_app's USAGE on the schema, that role does not get it back either.
 DO $do$
 DECLARE

@@ -17,14 +17,14 @@
 --             except the procedures start and purge. PUBLIC can call none.
 -- Roles:      payonce_app, which cannot log in. It is not created if you name your own.
 -- Grants:     That role gets USAGE on the schema and its types, and EXECUTE on
---             abandon, begin_request, cancel_request, check_installation, claim,
---             close_request, close_requests, complete, complete_request, count_doubts,
---             detect_loss, enter_request, extend, extend_request, finish, finish_request,
---             hold, hold_request, inspect, is_distributed, is_held, is_recovering, once,
---             open_request, open_request_with_note, open_requests, pin_claim, purge,
---             purge_batch, purge_expired, purge_job, record_claim, record_commit, reference,
---             release, renew, renew_request, require_version, resolve_key, sqlstates, start,
---             start_in_transaction, stats, store_request, table_pages, unclaim, version
+--             abandon, cancel_request, check_installation, claim, close_request,
+--             close_requests, complete, complete_request, count_doubts, detect_loss,
+--             enter_request, extend, extend_request, finish, hold, hold_request, inspect,
+--             is_distributed, is_held, is_recovering, once, open_request,
+--             open_request_with_note, open_requests, purge, purge_batch, purge_expired,
+--             purge_job, record_claim, record_commit, reference, release, renew,
+--             renew_request, require_version, resolve_key, sqlstates, start,
+--             start_in_transaction, stats, store_request, table_pages, version
 -- Audit log:  log_statement = ddl logs nothing of this file, which is one DO statement.
 --             Run it with log_statement = all to log it.
 --
@@ -38,7 +38,6 @@
 -- | any work, by your own rules for failures and recovery   | claim                  | complete       |
 -- | writes to this database that have no response to replay | once                   | your COMMIT    |
 -- | a request whose claim cannot commit before its work     | enter_request          | store_request  |
--- | requests from release 0.3 packages (not for new code)   | begin_request          | finish_request |
 --
 -- Run this file as the role that will own the 'guard' schema. That role needs CREATE
 -- on the database, or must already own an empty schema of that name. If the schema

@@ -7,7 +7,7 @@ CREATE FUNCTION claim(
     p_scope text DEFAULT 'scope')
 RETURNS guard.result LANGUAGE sql AS $$
     SELECT guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_path,
-                       p_request_hash => sha256(convert_to(p_body, 'UTF8')));
+                       p_request_hash => sha256(convert_to(p_body, 'UTF8')), p_recovers => true);
 $$;
 
 CREATE FUNCTION complete(p_fence bigint, p_response text DEFAULT 'done', p_key text DEFAULT 'key')
@@ -91,8 +91,8 @@ $$;
 CREATE FUNCTION respond(p_key text, p_fence bigint, p_status int, p_transaction text DEFAULT 'none', p_flag text DEFAULT '')
 RETURNS text LANGUAGE sql AS $$
     SELECT f.outcome || ' ' || coalesce((SELECT i.state FROM guard.inspect('scope', p_key) AS i), 'absent')
-      FROM guard.finish_request('scope', p_key, p_fence, p_flag = 'recovered', 'POST /v1/charges', sha256('body'), p_status, '{}',
-                                'done', p_flag = 'no effect', p_transaction, p_flag = 'recovers', p_flag = 'store 408') AS f;
+      FROM guard.close_request('scope', p_key, p_fence::text, false, 'POST /v1/charges', sha256('body'), p_status, '{}',
+                               'done', 'by_status', p_transaction, p_store_408 => p_flag = 'store 408') AS f;
 $$;
 
 -- Puts a key in a state, and describes the result of one call and the row that it leaves.

@@ -55,7 +55,7 @@ BEGIN
          format('The role %I may not call %s of the guard''s routines, such as guard.%s.',
                 p_role, cardinality(v_denied), v_denied[1]),
          format('Run as the owner: SELECT guard.grant_access(%L);', p_role)),
-        -- Only a warning, because a reconciler in SQL, or in a package of 0.7.0, needs no more than settle_doubt.
+        -- Only a warning, because a reconciler in SQL needs no more than settle_doubt.
         (has_function_privilege(p_role, 'guard.settle_doubt'::regproc::oid, 'EXECUTE')
          AND NOT has_function_privilege(p_role, 'guard.settle_doubt_with_remark'::regproc::oid, 'EXECUTE'),
          'reconciler_grant_missing', 'warning',
@@ -69,9 +69,6 @@ BEGIN
         (v_keyless IS NOT NULL, 'primary_key_missing', 'error',
          'A table of the guard has no primary key, so calls that write to it can fail.',
          'Run as the owner: ' || v_keyless),
-        (current_setting('synchronous_commit') = 'off', 'synchronous_commit_off', 'warning',
-         'synchronous_commit is off, so a crash can lose a claim, and its retry then charges again.',
-         'Set synchronous_commit = on for the connections that call the guard.'),
         (current_setting('fsync') = 'off' AND guard.detect_platform() IS NULL, 'fsync_off', 'warning',
          'fsync is off, so a power failure can lose keys.', 'Set fsync = on in production.'),
         (current_setting('full_page_writes') = 'off' AND guard.detect_platform() IS NULL,
@@ -104,6 +101,6 @@ COMMENT ON FUNCTION guard.check_installation(text) IS
 'Returns one row for each problem of this installation, with its remedy. It checks the settings of the current session,
 and the grants of p_role, which is the caller by default. The codes, by severity:
   error    grants_missing, open_to_public, primary_key_missing
-  warning  synchronous_commit_off, fsync_off, full_page_writes_off, keys_unlogged, indexes_missing, purge_job_failing,
+  warning  fsync_off, full_page_writes_off, keys_unlogged, indexes_missing, purge_job_failing,
            not_purged (a key expired more than two days ago), notes_overdue (see count_doubts),
            reconciler_grant_missing (the role may call settle_doubt, but not settle_doubt_with_remark)';

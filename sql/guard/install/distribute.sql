@@ -64,7 +64,7 @@ BEGIN
            AND p.proname NOT IN ('open_request', 'open_request_with_note')
            -- These functions must run on the same node as the application's transaction, because they rely on that
            -- node's advisory locks and synchronous standby.
-           AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim', 'pin_claim')
+           AND p.proname NOT IN ('enter_request', 'store_request', 'record_claim')
          ORDER BY p.proname <> 'claim', p.proname -- claim is first: the others need its result type on the workers
     LOOP
         IF v_function.by_key THEN

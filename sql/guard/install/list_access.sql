@@ -13,10 +13,10 @@ BEGIN
       FROM (VALUES
                ('service', ARRAY['claim', 'open_request'], ARRAY[
                    'start', 'start_in_transaction', 'finish', 'renew',
-                   'complete', 'release', 'extend', 'abandon', 'unclaim', 'hold', 'is_held', 'inspect', 'once',
+                   'complete', 'release', 'extend', 'abandon', 'hold', 'is_held', 'inspect', 'once',
                    'close_request', 'record_commit', 'extend_request', 'renew_request', 'hold_request',
-                   'cancel_request', 'open_requests', 'close_requests', 'begin_request', 'finish_request',
-                   'enter_request', 'store_request', 'record_claim', 'pin_claim', 'complete_request',
+                   'cancel_request', 'open_requests', 'close_requests',
+                   'enter_request', 'store_request', 'record_claim', 'complete_request',
                    'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
                    'version', 'require_version', 'check_installation', 'stats', 'count_doubts', 'sqlstates',
                    'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference',

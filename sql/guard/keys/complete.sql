@@ -27,6 +27,9 @@ BEGIN
     IF jsonb_typeof(p_headers) <> 'object' THEN
         RAISE EXCEPTION 'p_headers must be a JSON object or null' USING ERRCODE = 'IK009';
     END IF;
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
 
     -- The TTL restarts at completion, so that the response is replayed even if the work took longer than the TTL. The
     -- new expiry is computed in UTC, because Citus rejects arithmetic on a column if the result depends on the

@@ -31,6 +31,9 @@ DECLARE
 BEGIN
     PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => v_path,
                               p_request_hash => p_request_hash, p_lease => v_lease, p_ttl => v_ttl);
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     -- Try the insert before any lookup, for two reasons:
     --   - If another attempt is still committing this key, an insert waits for it, whereas a lookup would miss its
     --     row.

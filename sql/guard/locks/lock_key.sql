@@ -47,16 +47,13 @@ DECLARE
     v_now      bigint;
 BEGIN
     CASE p_action
-    WHEN 'take', 'unpin' THEN
+    WHEN 'take' THEN
         -- Take the deadline lock before the presence lock. Another session that finds our presence lock in pg_locks
         -- can then also read when our lease ends.
         v_locked := CASE WHEN NOT pg_try_advisory_xact_lock(v_this) THEN false
                          WHEN NOT pg_try_advisory_xact_lock(v_next) THEN false
                          WHEN NOT pg_try_advisory_xact_lock_shared(v_deadline) THEN false
                          ELSE pg_try_advisory_xact_lock_shared(v_presence) END;
-    WHEN 'pin' THEN
-        RETURN pg_try_advisory_lock(v_this) AND pg_try_advisory_lock(v_next)
-           AND pg_try_advisory_lock_shared(v_deadline) AND pg_try_advisory_lock_shared(v_presence);
     WHEN 'share' THEN
         v_locked := pg_try_advisory_xact_lock_shared(v_this);
         IF v_locked THEN
@@ -78,11 +75,12 @@ BEGIN
                AND l.classid = v_key::oid AND l.objid <> v_request::oid AND d.datname = current_database());
     END CASE;
 
-    IF p_action = 'unpin' THEN
-        PERFORM pg_advisory_unlock(v_this), pg_advisory_unlock(v_next), pg_advisory_unlock_shared(v_deadline), pg_advisory_unlock_shared(v_presence);
     -- Usually no other session holds the presence lock. To check that without reading pg_locks, try to take the lock
     -- exclusively. The same expression releases it again, so that a cancelled query cannot leave it held.
-    ELSIF (CASE WHEN NOT v_locked THEN false WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence) ELSE true END) THEN
+    IF (CASE WHEN NOT v_locked THEN false
+             WHEN pg_try_advisory_lock(v_presence) THEN NOT pg_advisory_unlock(v_presence)
+             ELSE true END)
+    THEN
         -- Another session may be using the key. Every such session has the key's presence lock, so look for that lock
         -- in pg_locks. Return false (the key is busy) in either of these situations:
         --   - The other session is running a request, and its lease has not expired. Such a session also has a
@@ -104,5 +102,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.lock_key(text, text, text, bytea, double precision, timestamptz, text) IS
-'Internal: take locks the key for this transaction, and share keeps it from being taken. pin and unpin move the lock to the
-session and back. Each returns false if another session has the key. compare returns false if that session runs another request.';
+'Internal: take locks the key for this transaction, and share keeps it from being taken. Each returns false if
+another session has the key. compare returns false if that session runs another request.';

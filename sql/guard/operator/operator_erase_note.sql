@@ -11,6 +11,9 @@ DECLARE
     v_now timestamptz := clock_timestamp();
     v_row guard.idempotency_keys;
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
     PERFORM guard.check_operator(p_actor, p_reason);
     SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key FOR UPDATE;

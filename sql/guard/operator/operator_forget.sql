@@ -17,6 +17,9 @@ SET enable_seqscan = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     -- Deleting every key of a scope needs p_whole_scope. A null p_key is not enough, because an
     -- unset variable in a script also arrives as null.
     IF p_whole_scope AND p_key IS NOT NULL THEN

@@ -23,6 +23,9 @@ DECLARE
     v_released guard.idempotency_keys;
     v_now      timestamptz;
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
     IF p_action IS NULL OR p_action NOT IN ('release', 'resolve') THEN
         RAISE EXCEPTION 'p_action must be release or resolve' USING ERRCODE = 'IK014';

@@ -38,7 +38,7 @@ BEGIN
 
     v_single := rtrim(array_to_string(v_parts[1 : v_period], ','));
     v_are_ids := btrim(v_key, '0123456789,') = '' AND length(v_single) < 16;
-    -- Only release 0.8.0, which is version 17, took joined IDs for copies. Its keys are recognized by their fence,
+    -- A key that version 17 of the guard stored may stand for joined IDs. Such keys are recognized by their fence,
     -- which starts at the time of the first claim. Unlike created_at, it is not reset when an expired key runs again.
     IF v_are_ids THEN
         SELECT (date_part('epoch', u.upgraded_at) * 1000000)::bigint INTO v_before
@@ -49,7 +49,7 @@ BEGIN
         END IF;
     END IF;
 
-    -- Releases up to 0.7.0 took the joined copies for a key of their own. Such a key stays in use while it is stored.
+    -- The joined copies may be stored as a key of their own. Such a key stays in use while it is stored.
     v_now := clock_timestamp();
     FOR v_copies IN REVERSE v_count / v_period .. CASE WHEN v_are_ids THEN 1 ELSE 2 END LOOP
         v_joined := rtrim(array_to_string(v_parts[1 : v_copies * v_period], ','));
@@ -69,5 +69,5 @@ COMMENT ON FUNCTION guard.resolve_key(text, text) IS
 'Returns the key to claim for an Idempotency-Key header, or null if the header is invalid. An unquoted header that joins
 copies of one key with commas means that key, unless the scope has already stored the joined copies.
 A header of only digits and commas, such as 7,7, is a key of its own if the repeated part has under 16 characters. It
-means 7 only while the scope has a key 7 that was stored before an upgrade from release 0.8.0.
+means 7 only while the scope has a key 7 that was stored by version 17 of the guard.
 start calls this function itself. Other callers need it only for a header that contains a comma.';

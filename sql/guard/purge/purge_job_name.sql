@@ -1,5 +1,5 @@
--- pg_cron replaces a job that has the same name and owner, so each schema needs a name of its own. Releases before
--- 0.7.0 used payonce-purge for any schema, so an existing job is recognized by its command.
+-- pg_cron replaces a job that has the same name and owner, so each schema needs a name of its own. An existing job
+-- named payonce-purge may belong to any schema, so it is recognized by its command.
 CREATE OR REPLACE FUNCTION guard.purge_job_name()
 RETURNS text
 LANGUAGE plpgsql

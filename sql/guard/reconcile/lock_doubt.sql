@@ -22,6 +22,9 @@ AS $function$
 DECLARE
     v_row guard.idempotency_keys;
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     PERFORM guard.check_holder(p_scope => p_scope, p_key => p_key, p_fence => 0);
     IF p_ticket !~ '^[0-9]+:(early|quiet|final)$' THEN
         RAISE EXCEPTION 'p_ticket must be the ticket that next_doubt returned, or null' USING ERRCODE = 'IK021';

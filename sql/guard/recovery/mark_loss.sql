@@ -9,6 +9,9 @@ AS $function$
 DECLARE
     v_lineage text := guard.get_lineage();
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     INSERT INTO guard.continuity (only_row, stamp) VALUES (true, '0') ON CONFLICT (only_row) DO UPDATE SET stamp = excluded.stamp;
     -- detect_loss expects stamp to equal the row's xmin, so copy the xmin that the statement above gave the row.
     -- pg_current_xact_id() would be wrong inside a savepoint, where xmin is the subtransaction's ID.

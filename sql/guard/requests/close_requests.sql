@@ -28,6 +28,9 @@ BEGIN
     IF guard.is_distributed() THEN
         RETURN;
     END IF;
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     RETURN QUERY
     UPDATE guard.idempotency_keys AS k
        SET response_status = m.status,

@@ -20,6 +20,9 @@ DECLARE
     v_now    timestamptz := clock_timestamp();
     v_result guard.result;
 BEGIN
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     -- A fast path for the lease holder. It writes the same row as end_request.
     IF p_status BETWEEN 100 AND 599 AND p_body IS NOT NULL AND jsonb_typeof(p_headers) = 'object'
         AND current_setting('transaction_isolation') = 'read committed'

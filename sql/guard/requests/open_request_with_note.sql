@@ -68,6 +68,9 @@ BEGIN
         -- With p_transactional, another session may be running this request through enter_request. That session would
         -- hold the key's "presence" advisory lock (see lock_key), so insert the row only if that lock is free.
         ELSIF (CASE WHEN p_transactional THEN pg_try_advisory_xact_lock(hashtextextended(p_key, hashtextextended(p_scope, 1))) ELSE true END) THEN
+            IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+                SET LOCAL synchronous_commit = on;
+            END IF;
             v_fence := (date_part('epoch', v_now) * 1000000)::bigint;
             INSERT INTO guard.idempotency_keys AS k (
                 scope, key, request_path, request_hash, fence, locked_at, lease_until, created_at, expires_at,

@@ -41,6 +41,9 @@ BEGIN
     THEN
         RETURN;
     END IF;
+    IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
+        SET LOCAL synchronous_commit = on;
+    END IF;
     WITH valid AS (
         SELECT m.*
           FROM unnest(p_scopes, p_keys, p_targets, p_request_hashes, p_tokens, p_lease_seconds, p_ttl_seconds)

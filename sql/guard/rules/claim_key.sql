@@ -5,6 +5,8 @@
 -- Standbys: if a commit's wait for the synchronous standby was cancelled, its rows are visible here, but a failover can
 -- still lose them. A function that bases its result on a row without writing to it therefore emits an empty WAL
 -- message. The caller's commit then waits until the standby has everything before that message, including the row.
+-- Durability: a claim that a crash loses would let its retry do the work again. Every function that writes a claim,
+-- a response or a decision therefore makes its transaction wait for the disk, even if synchronous_commit is off.
 -- Plans: a session caches its query plans, and a plan that was made while the table was small may scan the whole table.
 -- Every function that looks up one key therefore turns enable_seqscan off.
 CREATE OR REPLACE FUNCTION guard.claim_key(
@@ -41,6 +43,10 @@ BEGIN
     IF (p_lease > interval '0' AND p_lease <= interval '1 day' AND p_ttl >= p_lease AND p_ttl <= interval '3600 days') IS NOT TRUE THEN
         PERFORM guard.check_claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path,
                                   p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+    END IF;
+
+    IF current_setting('synchronous_commit') = 'off' THEN
+        SET LOCAL synchronous_commit = on;
     END IF;
 
     -- The loop repeats only if another transaction changed the key between two statements.

@@ -68,7 +68,8 @@ BEGIN
         -- attempt is running or has finished.
         IF v_result.outcome <> 'completed' AND p_transaction = 'none' THEN
             v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => guard.request_path(p_target),
-                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'), p_ttl => p_ttl);
+                                    p_request_hash => p_request_hash, p_lease => least(p_ttl, interval '1 minute'),
+                                    p_ttl => p_ttl, p_recovers => true);
             IF v_result.outcome = 'claimed' THEN
                 v_recovered := v_result.recovered;
                 v_result := guard.complete(p_scope => p_scope, p_key => p_key, p_fence => v_result.fence,

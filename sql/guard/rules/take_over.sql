@@ -3,7 +3,7 @@
 --   never          Never.
 --   transactional  If the earlier attempt committed no work (see record_commit), and there is no note.
 --   recovers       Always. With a note, only while the provider still remembers the first attempt's idempotency key.
---   unless_noted   If there is no note. This is for callers that cannot say whether they recover.
+--   unless_noted   If there is no note. This is for callers that cannot read a note.
 -- Locks: the caller has locked the key's row.
 CREATE OR REPLACE FUNCTION guard.take_over(
     p_scope        text,

@@ -67,7 +67,8 @@ BEGIN
     ON CONFLICT (scope, key) DO NOTHING;
     IF NOT FOUND THEN
         v_claim := guard.claim(p_scope => p_merchant, p_key => p_key, p_request_path => p_request_path,
-                               p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+                               p_request_hash => p_request_hash, p_lease => p_lease,
+                               p_ttl => p_ttl, p_recovers => true);
         IF v_claim.outcome <> 'claimed' THEN
             RETURN payments.claim_failure_result(p_claim => v_claim, p_merchant => p_merchant, p_key => p_key, p_order_id => p_order_id,
                                                  p_token => CASE WHEN p_again THEN p_charge_id END, p_lease => p_lease);

@@ -33,7 +33,8 @@ BEGIN
     v_result.recovered := false;
     IF p_key IS NOT NULL THEN
         v_result := guard.claim(p_scope => p_scope, p_key => p_key, p_request_path => p_request_path, p_request_hash => p_request_hash,
-                                p_lease => least(interval '60 seconds', p_ttl), p_ttl => p_ttl);
+                                p_lease => least(interval '60 seconds', p_ttl),
+                                p_ttl => p_ttl, p_recovers => true);
         IF v_result.outcome <> 'claimed' THEN
             RETURN v_result;
         END IF;

@@ -26,7 +26,8 @@ DECLARE
     v_claim guard.result;
 BEGIN
     v_claim := guard.claim(p_scope => p_merchant, p_key => p_key, p_request_path => p_request_path,
-                           p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+                           p_request_hash => p_request_hash, p_lease => p_lease,
+                           p_ttl => p_ttl, p_recovers => true);
     IF v_claim.outcome <> 'claimed' THEN
         RETURN v_claim;
     END IF;

@@ -37,7 +37,8 @@ BEGIN
         PERFORM payments.check_order(p_order_id => p_order_id, p_amount => p_amount, p_currency => p_currency);
     END IF;
     v_claim := guard.claim(p_scope => v_scope, p_key => p_key, p_request_path => p_request_path,
-                           p_request_hash => p_request_hash, p_lease => least(interval '60 seconds', p_ttl), p_ttl => p_ttl);
+                           p_request_hash => p_request_hash, p_lease => least(interval '60 seconds', p_ttl),
+                           p_ttl => p_ttl, p_recovers => true);
     IF v_claim.outcome <> 'claimed' THEN
         RETURN v_claim;
     END IF;

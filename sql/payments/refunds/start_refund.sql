@@ -55,7 +55,8 @@ DECLARE
     v_result    payments.movement_result;
 BEGIN
     v_claim := guard.claim(p_scope => p_merchant, p_key => p_key, p_request_path => p_request_path,
-                           p_request_hash => p_request_hash, p_lease => p_lease, p_ttl => p_ttl);
+                           p_request_hash => p_request_hash, p_lease => p_lease,
+                           p_ttl => p_ttl, p_recovers => true);
     IF v_claim.outcome = 'mismatch' AND p_refund_id IS NULL THEN
         -- If this key has already made this refund, a new key would make it again. Return the refund, so that the
         -- client is told not to retry. With a refund ID, a new key is safe.

@@ -60,7 +60,8 @@ BEGIN
     -- The request hash covers only the event's key. Times and signatures differ between two deliveries, and would turn a duplicate
     -- into a mismatch.
     v_claim := guard.claim(p_scope => p_scope, p_key => v_stored, p_request_path => 'POST /webhooks/' || v_evidence.provider,
-                           p_request_hash => sha256(convert_to(p_event_key, 'UTF8')), p_lease => least(p_ttl, '1 minute'), p_ttl => p_ttl);
+                           p_request_hash => sha256(convert_to(p_event_key, 'UTF8')),
+                           p_lease => least(p_ttl, '1 minute'), p_ttl => p_ttl, p_recovers => true);
     IF v_claim.outcome = 'replay' THEN
         RETURN 'duplicate';
     ELSIF v_claim.outcome <> 'claimed' THEN

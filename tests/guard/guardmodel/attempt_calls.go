@@ -19,22 +19,16 @@ var (
 			FROM guard.open_request(@scope, @key, @target, @hash, NULL, NULL, @recovers, @transactional, @lease, @ttl)`,
 		lockPair: `SELECT outcome, recovered, status, headers::jsonb, body, ticket, downstream_key
 			FROM guard.enter_request(@scope, @key, @target, @hash, NULL, @lease, @ttl)`,
-		earlierPair: `SELECT outcome, recovered, coalesce(response_status, 0), response_headers, response_body, coalesce(fence, 0)::text, coalesce(downstream_key, '')
-			FROM guard.begin_request(@scope, @key, @target, @hash, NULL, @recovers, make_interval(secs => @lease), make_interval(secs => @ttl))`,
 	}
 	commitStatements = map[pair]string{
-		rowPair:     `SELECT ok FROM guard.record_commit(@scope, @key, @handle)`,
-		lockPair:    `SELECT ok FROM guard.record_claim(@scope, @key, @handle, @target, @hash, true, NULL, @lease, @ttl)`,
-		earlierPair: `SELECT ok FROM guard.record_commit(@scope, @key, @handle)`,
+		rowPair:  `SELECT ok FROM guard.record_commit(@scope, @key, @handle)`,
+		lockPair: `SELECT ok FROM guard.record_claim(@scope, @key, @handle, @target, @hash, true, NULL, @lease, @ttl)`,
 	}
 	endStatements = map[pair]string{
 		rowPair: `SELECT outcome FROM guard.close_request(
 			@scope, @key, @handle, @recovered, @target, @hash, @status, '{}', 'done', @result, @transaction, @recovers, false, @ttl)`,
 		lockPair: `SELECT outcome FROM guard.store_request(
 			@scope, @key, @handle, @target, @hash, @status, '{}', 'done', @result, @transaction, false, NULL, @lease, @ttl)`,
-		earlierPair: `SELECT outcome FROM guard.finish_request(
-			@scope, @key, @handle::text::bigint, @recovered, @target, @hash, @status, '{}', 'done', @result = 'no_effect', @transaction,
-			@recovers, false, make_interval(secs => @ttl))`,
 	}
 )
 

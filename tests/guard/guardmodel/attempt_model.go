@@ -9,9 +9,8 @@ import (
 type pair string
 
 const (
-	rowPair     pair = "open_request and close_request"
-	lockPair    pair = "enter_request and store_request"
-	earlierPair pair = "begin_request and finish_request"
+	rowPair  pair = "open_request and close_request"
+	lockPair pair = "enter_request and store_request"
 )
 
 // route describes how an application guards an endpoint: which two SQL functions it calls, and with which options.
@@ -44,9 +43,8 @@ type prediction struct{ outcome, key string }
 
 // predictClaim returns the outcome that the model expects from the function that claims the key.
 func (r route) predictClaim(s attemptState, request int) (outcome string, recovered bool) {
-	respectsLocks := r.transactional || r.pair == earlierPair && r.recovers
 	switch isLive := s.exists && !s.expired(); {
-	case s.locked && respectsLocks && (!s.exists || s.expiresAt <= s.now):
+	case s.locked && r.transactional && (!s.exists || s.expiresAt <= s.now):
 		if request != 1 {
 			return "mismatch", false
 		}
@@ -55,7 +53,7 @@ func (r route) predictClaim(s attemptState, request int) (outcome string, recove
 		return "mismatch", false
 	case isLive && s.response != 0:
 		return "replay", false
-	case isLive && !s.leaseOver(), s.locked && respectsLocks:
+	case isLive && !s.leaseOver(), s.locked && r.transactional:
 		return "conflict", false
 	case !s.exists || s.response != 0:
 		return "claimed", false
@@ -86,9 +84,6 @@ func (e ending) classify() string {
 func (r route) predictEnding(e ending, recovered, hasEffects bool) prediction {
 	meaning, isOpen := e.classify(), e.transaction == "open" || e.transaction == "committing"
 	mayStillRun := r.recovers && meaning == "error" && slices.Contains([]int{408, 503, 504}, e.status)
-	if mayStillRun && r.pair == earlierPair {
-		meaning, mayStillRun = "unknown", false
-	}
 	switch {
 	case e.transaction == "committing" && meaning != "success":
 		return prediction{outcome: "refused"}

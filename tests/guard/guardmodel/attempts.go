@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -52,7 +51,7 @@ func listAttemptCases() (cases []attemptCase) {
 	states := initialStates()
 	for _, r := range []route{
 		{pair: rowPair}, {pair: rowPair, recovers: true}, {pair: rowPair, transactional: true}, {pair: rowPair, transactional: true, recovers: true},
-		{pair: earlierPair}, {pair: earlierPair, recovers: true}, {pair: lockPair, transactional: true},
+		{pair: lockPair, transactional: true},
 	} {
 		for _, s := range states {
 			for _, initial := range []attemptState{{state: s}, {state: s, hasEffects: true}, {state: s, locked: true}} {
@@ -165,8 +164,7 @@ func describeKey(ctx context.Context, owner *pgx.Conn) (key string, err error) {
 }
 
 // listEndings returns the ways in which a handler can end. A handler either names its result, such as "success", or
-// lets its HTTP status decide ("by_status"). Both forms are combined with every transaction state. The older SQL
-// functions (earlierPair) accept only some of these combinations.
+// lets its HTTP status decide ("by_status"). Both forms are combined with every transaction state.
 func (r route) listEndings() (endings []ending) {
 	for _, transaction := range []string{"none", "open", "committing", "ended"} {
 		for _, status := range []int{200, 306, 307, 399, 400, 408, 429, 499, 500, 503} {
@@ -176,7 +174,5 @@ func (r route) listEndings() (endings []ending) {
 			endings = append(endings, ending{result, 200, transaction}, ending{result, 500, transaction})
 		}
 	}
-	return slices.DeleteFunc(endings, func(e ending) bool {
-		return r.pair == earlierPair && (e.transaction == "committing" || e.result != "by_status" && e.result != "no_effect")
-	})
+	return endings
 }

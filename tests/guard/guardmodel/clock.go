@@ -39,7 +39,7 @@ var epoch = time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)
 // clockReaders are the guard functions that read the clock.
 var clockReaders = []string{
 	"claim_key", "take_over", "is_held", "complete", "extend", "abandon", "purge_batch", "open_request_with_note", "complete_request",
-	"open_requests", "close_requests", "begin_request", "enter_request", "store_request", "claim_ticket", "lock_key", "refuse_locked_key",
+	"open_requests", "close_requests", "enter_request", "store_request", "claim_ticket", "lock_key", "refuse_locked_key",
 }
 
 // cloneStepped clones the database and makes its guard functions use the stepped clock.

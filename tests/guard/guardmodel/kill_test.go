@@ -144,14 +144,22 @@ func TestServerKilledUnderLoad(t *testing.T) {
 	}
 }
 
-// TestLostCommitsAreSeen shows that the check of TestServerKilledUnderLoad can fail, by running it with asynchronous
-// commits.
-func TestLostCommitsAreSeen(t *testing.T) {
+// The guard waits for the disk even if the database does not. The same check must fail once it no longer does.
+func TestAsynchronousCommitsLoseNothing(t *testing.T) {
 	t.Parallel()
 	server := pgtest.Server(t, pgtest.Durable(),
 		pgtest.WithSetting("synchronous_commit", "off"), pgtest.WithSetting("wal_writer_delay", "10s"))
-	target := targetOf(t, server.New(t))
+	db := server.New(t)
+	target := targetOf(t, db)
 	_, _, err := loadAndKill(t, server, target, 0).verify(t.Context(), target)
+	require.NoError(t, err)
+
+	pgtest.RunScript(t, db.Conn(t), `
+		DO $$ DECLARE v_source text; BEGIN
+			FOR v_source IN SELECT pg_get_functiondef(oid) FROM pg_proc WHERE prosrc LIKE '%LOCAL synchronous_commit%'
+			LOOP EXECUTE replace(v_source, 'SET LOCAL synchronous_commit = on', 'NULL'); END LOOP;
+		END $$; SET LOCAL synchronous_commit = on`)
+	_, _, err = loadAndKill(t, server, target, 1).verify(t.Context(), target)
 	require.ErrorIs(t, err, errLost)
 }
 

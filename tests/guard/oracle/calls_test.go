@@ -60,13 +60,6 @@ var families = [][]string{
 		"enter_request(" + request + "|p_lease_seconds => {lease}|p_ttl_seconds => {ttl}|p_schema => {schema})",
 		"store_request(" + locker + ", " + stored + "|p_result => {result}|p_transaction => {transaction})",
 		"record_claim(" + locker + "|p_has_effects => {flag}|p_lease_seconds => {lease})",
-		"pin_claim(" + locker + ", {flag})",
-	},
-	{
-		"begin_request(" + request + "|p_recovers => {flag}|p_lease => {lease}|p_ttl => {ttl})",
-		"finish_request(" + holder + ", {recovered}, {target}, {hash}, " + stored + "|p_no_effect => {flag})",
-		"begin_request(" + request + ", p_ttl => '86400.000123')",
-		"unclaim({scope}, {key}, '86400.000123')",
 	},
 	{
 		"start({scope}, {key}, {target}, {body}, {attempt}, {note})",
@@ -95,6 +88,7 @@ var families = [][]string{
 
 // notCompared are the public routines that describe or change the installation, and touch no key.
 var notCompared = []string{
+	"begin_request", "finish_request", "unclaim", "pin_claim", // Only the last release has these.
 	"version", "require_version", "sqlstates", "check_installation", "grant_access", "missing_indexes",
 	"distribute", "is_distributed", "purge_job", "schedule_purge", "unschedule_purge",
 }

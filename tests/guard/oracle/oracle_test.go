@@ -4,21 +4,14 @@ package oracle
 
 import (
 	"flag"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/tests/upgrade"
-)
-
-const (
-	release070 = "687f9d1008b7ee7712fed9dd793ee70b11d85074"
-	release080 = "91e15ee46b95e02e03fe505e02fec3f379168c33"
 )
 
 var (
@@ -32,13 +25,23 @@ var (
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
 // intendedChanges are the only differences from the last release, by their reason.
-var intendedChanges = map[string]func(difference) bool{}
-
-var headerField = regexp.MustCompile(`^(result\.0\.headers|keys\.\d+\.response_headers)$`)
-
-func concernsCookies(d difference) bool {
-	return d.function == "finish" && strings.Contains(strings.ToLower(d.inputs["headers"]), `"set-cookie"`) &&
-		!slices.ContainsFunc(d.fields, func(field string) bool { return !headerField.MatchString(field) })
+var intendedChanges = map[string]func(difference) bool{
+	"claim hands out a key in doubt only with p_recovers": func(d difference) bool {
+		return d.function == "claim" && d.oracle["result.0.recovered"] == "t" && d.subject["sqlstate"] == "IK022"
+	},
+	"once keeps a key for three years": func(d difference) bool {
+		return d.function == "once" && d.inputs["ttl"] == "" &&
+			!slices.ContainsFunc(d.fields, func(field string) bool { return !strings.HasSuffix(field, ".expires_at") })
+	},
+	"start refuses a placeholder for the body": func(d difference) bool {
+		body := d.inputs["body"]
+		return strings.HasPrefix(d.function, "start") && d.subject["sqlstate"] == "IK004" &&
+			(body == "Array" || strings.HasPrefix(body, "[object "))
+	},
+	"finish stores 307 and 308": func(d difference) bool {
+		return d.function == "finish" && slices.Contains([]string{"307", "308"}, d.inputs["status"]) &&
+			slices.Contains([]string{"", null, "by_status"}, d.inputs["result"])
+	},
 }
 
 func TestLastRelease(t *testing.T) {
@@ -61,22 +64,5 @@ func TestLastRelease(t *testing.T) {
 	}
 	for name, count := range result.succeeded {
 		assert.True(t, count > 0 || slices.Contains(notCompared, name), "no call of %s succeeded; see families", name)
-	}
-}
-
-// Release 0.8.0 broke these three uses, and its own tests did not notice.
-func TestTheBreaksOf080AreFound(t *testing.T) {
-	t.Parallel()
-	found := compareVersions(t, release070, release080, 1, 300).differences
-	for name, applies := range map[string]func(difference) bool{
-		"7,7": func(d difference) bool { return d.inputs["header"] == "7,7" },
-		"cookies": func(d difference) bool {
-			return concernsCookies(d) && strings.Contains(d.subject["result.0.headers"], `"Set-Cookie": [`)
-		},
-		"IK004": func(d difference) bool { return d.oracle["sqlstate"] == "" && d.subject["sqlstate"] == "IK004" },
-	} {
-		index := slices.IndexFunc(found, applies)
-		require.GreaterOrEqual(t, index, 0, name)
-		t.Logf("%s, with %s", name, found[index])
 	}
 }

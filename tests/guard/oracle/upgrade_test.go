@@ -12,6 +12,11 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
+const (
+	release070 = "687f9d1008b7ee7712fed9dd793ee70b11d85074"
+	release080 = "91e15ee46b95e02e03fe505e02fec3f379168c33"
+)
+
 // purchase returns the body of the response to a request with this header. If the request runs, that is newBody.
 func purchase(t *testing.T, conn *pgx.Conn, header, newBody string) (body string) {
 	t.Helper()

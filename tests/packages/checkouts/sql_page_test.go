@@ -31,8 +31,8 @@ func TestLateWebhooksCreditNothing(t *testing.T) {
 		return strings.TrimSpace(string(output))
 	}
 	for _, order := range []string{"purged", "expired", "stored"} {
-		d.exec(t, "UPDATE orders SET paid_at = now() WHERE id = $1 AND guard.once('shop:webhook:alipay', 'trade-' || id)",
-			order)
+		d.exec(t, `UPDATE orders SET paid_at = now()
+			WHERE id = $1 AND guard.once('shop:webhook:alipay', 'trade-' || id, '30 days')`, order)
 		if order != "stored" {
 			d.ageAllKeys(t, "31 days")
 		}
@@ -40,7 +40,7 @@ func TestLateWebhooksCreditNothing(t *testing.T) {
 			d.exec(t, "CALL guard.purge()")
 		}
 	}
-	d.exec(t, `SELECT guard.once('shop:webhook:stripe', 'other scope'),
+	d.exec(t, `SELECT guard.once('shop:webhook:stripe', 'other scope', '60 days'),
 		guard.claim('shop:webhook:alipay', 'request', 'POST /', sha256(''))`)
 	require.Equal(t, "t", deliver("new"))
 	d.exec(t, joinBlocks(t, page, "extend keys", "sql"))

@@ -136,7 +136,8 @@ func checkJobReplay(t *testing.T, s *target, path string) {
 	hash := sha256.Sum256([]byte(canonicalArguments))
 	require.Equal(t, 1, s.count(t, `guard.idempotency_keys WHERE scope = 'payouts' AND key = $1 AND request_path = 'RUN' AND request_hash = $2
 		AND response_status = 200 AND convert_from(response_body, 'UTF8')::jsonb = $3::text::jsonb
-		AND expires_at - completed_at BETWEEN interval '29 days 23 hours' AND interval '30 days 1 hour'`, j.id, hash[:], j.formatValue(false)))
+		AND expires_at - completed_at BETWEEN interval '1094 days 23 hours' AND interval '1095 days 1 hour'`,
+		j.id, hash[:], j.formatValue(false)))
 
 	s.expectJob(t, newJob(path).with("key", "提现 "+j.id), "ran", "replayed")
 	long := newJob(path).with("arguments", json.RawMessage(`{"a": 0.30000000000000004, "b": 1}`))

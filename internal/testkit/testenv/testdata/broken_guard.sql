@@ -1,8 +1,9 @@
 -- A guard that forgets: each claim is the first of its key, and a charge on the
 -- way is not looked for.
-ALTER FUNCTION guard.claim(text, text, text, bytea, interval, interval) RENAME TO claim_right;
+ALTER FUNCTION guard.claim(text, text, text, bytea, interval, interval, boolean) RENAME TO claim_right;
 CREATE FUNCTION guard.claim(p_scope text, p_key text, p_request_path text, p_request_hash bytea,
-                            p_lease interval DEFAULT '60 seconds', p_ttl interval DEFAULT '24 hours')
+                            p_lease interval DEFAULT '60 seconds', p_ttl interval DEFAULT '24 hours',
+                            p_recovers boolean DEFAULT NULL)
 RETURNS guard.result
 LANGUAGE plpgsql
 SECURITY DEFINER
@@ -10,10 +11,10 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
     DELETE FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
-    RETURN guard.claim_right(p_scope, p_key, p_request_path, p_request_hash, p_lease, p_ttl);
+    RETURN guard.claim_right(p_scope, p_key, p_request_path, p_request_hash, p_lease, p_ttl, p_recovers);
 END;
 $function$;
-GRANT EXECUTE ON FUNCTION guard.claim(text, text, text, bytea, interval, interval) TO payonce_app;
+GRANT EXECUTE ON FUNCTION guard.claim(text, text, text, bytea, interval, interval, boolean) TO payonce_app;
 
 -- Each charge is a new one, whatever else the order has.
 CREATE OR REPLACE FUNCTION payments.charge_known_order(
