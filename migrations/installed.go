@@ -16,8 +16,11 @@ type Installed struct {
 	Revision int
 }
 
+// revision counts the releases of the payment functions. Raise it once for each release.
+const revision = 3
+
 // Own is what this program installs.
-var Own = Installed{Schema: Newest, Revision: sql.Revision}
+var Own = Installed{Schema: Newest, Revision: revision}
 
 func (i Installed) String() string {
 	return fmt.Sprintf("schema version %d with the functions of revision %d", i.Schema, i.Revision)
@@ -25,17 +28,14 @@ func (i Installed) String() string {
 
 // Inspect reads what is installed. It needs only the privileges of a server.
 func Inspect(ctx context.Context, conn *pgx.Conn) (installed Installed, err error) {
-	if installed.Schema, _, err = Versions(ctx, conn); err != nil {
+	if installed.Schema, _, err = Versions(ctx, conn); err != nil || installed.Schema == 0 {
 		return installed, err
 	}
-	var source string
-	err = conn.QueryRow(ctx, `
-		SELECT coalesce(pg_catalog.max(p.prosrc), '') FROM pg_catalog.pg_proc AS p
-		 WHERE p.pronamespace = pg_catalog.to_regnamespace('payments') AND p.proname = 'get_installation'`).Scan(&source)
-	if err != nil {
+	// Before migration 037, the table has no such column.
+	const read = "SELECT coalesce((pg_catalog.to_jsonb(v) ->> 'revision')::int, 0) FROM " + VersionTable + " AS v"
+	if err := conn.QueryRow(ctx, read).Scan(&installed.Revision); err != nil {
 		return installed, fmt.Errorf("read the revision of the functions: %w", err)
 	}
-	installed.Revision = sql.FindRevision(source)
 	return installed, nil
 }
 
@@ -63,17 +63,20 @@ func (i Installed) isAheadOf(own Installed) bool {
 	return i.Schema == own.Schema && i.Revision > own.Revision || i.Schema > own.Schema && i.Revision == own.Revision+1
 }
 
-// HasOlderFunctions reports whether an earlier release has installed its functions on this program's schema. This
-// program runs on them, but lacks what it added to them.
+// HasOlderFunctions reports whether an earlier release has installed its functions on this program's schema.
 func (i Installed) HasOlderFunctions() bool {
 	return i.Schema == Own.Schema && i.Revision < Own.Revision
 }
 
 // Check returns an error if this program cannot run on the database.
 func (i Installed) Check() error {
+	const advice = "run `payonce migrate`, or start with --auto-migrate"
 	if i.Schema < Own.Schema {
-		return fmt.Errorf("the database has schema version %d, this payonce needs %d: "+
-			"run `payonce migrate`, or start with --auto-migrate", i.Schema, Own.Schema)
+		return fmt.Errorf("the database has schema version %d, this payonce needs %d: %s", i.Schema, Own.Schema, advice)
+	}
+	if i.HasOlderFunctions() {
+		return fmt.Errorf("the database has the functions of revision %d, this payonce needs %d: %s",
+			i.Revision, Own.Revision, advice)
 	}
 	return i.checkKnown(Own)
 }

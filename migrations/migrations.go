@@ -75,7 +75,7 @@ func (m Migrator) Upgrade(ctx context.Context) (Installed, error) {
 		return Installed{}, err
 	}
 	defer m.watch(ctx, "the upgrade", listOwnSession)()
-	before, err := m.apply(ctx, Files, sql.Files)
+	before, err := m.apply(ctx, Files, sql.Files, revision)
 	if errors.Is(err, errAhead) {
 		err = checkGrants(ctx, m.Conn)
 	}
@@ -196,8 +196,8 @@ func (r release) buildInstall(schemas ...string) (string, error) {
 	return copyTypes + install + delegateFunctions, err
 }
 
-func (m Migrator) apply(ctx context.Context, tables, functions fs.FS) (before Installed, err error) {
-	own := Installed{Schema: count(tables), Revision: sql.ReadRevision(functions)}
+func (m Migrator) apply(ctx context.Context, tables, functions fs.FS, revision int) (before Installed, err error) {
+	own := Installed{Schema: count(tables), Revision: revision}
 	// Reject early what needs no lock to decide, so that a refused rollback creates no table and runs no online step.
 	if before, err = Inspect(ctx, m.Conn); err != nil {
 		return before, err
@@ -317,7 +317,7 @@ func (m Migrator) upgrade(ctx context.Context, r release) (before Installed, err
 	if err := execAll(ctx, m.Conn, sql.Before(guardVersion, "guard", "payments")); err != nil {
 		return before, err
 	}
-	if err := migrateTables(ctx, m.Conn, before.Schema, r.steps); err != nil {
+	if err := migrateTables(ctx, m.Conn, before.Schema, r); err != nil {
 		return before, err
 	}
 	if err := execAll(ctx, m.Conn, install); err != nil {
@@ -329,7 +329,7 @@ func (m Migrator) upgrade(ctx context.Context, r release) (before Installed, err
 	return before, err
 }
 
-func migrateTables(ctx context.Context, conn *pgx.Conn, have int32, steps []*migrate.Migration) error {
+func migrateTables(ctx context.Context, conn *pgx.Conn, have int32, r release) error {
 	if _, err := conn.Exec(ctx, holdCalls(have)); err != nil {
 		return fmt.Errorf("wait for running calls: %w", err)
 	}
@@ -338,7 +338,7 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, have int32, steps []*mig
 	if err := conn.QueryRow(ctx, hasCitus+", "+hasGuard).Scan(&onCitus, &hadGuard); err != nil {
 		return err
 	}
-	for _, step := range steps[have:] {
+	for _, step := range r.steps[have:] {
 		statements := []string{step.UpSQL}
 		if onCitus {
 			statements = sql.Split(step.UpSQL)
@@ -353,6 +353,6 @@ func migrateTables(ctx context.Context, conn *pgx.Conn, have int32, steps []*mig
 	if _, err := conn.Exec(ctx, identifyVersionRow); err != nil {
 		return fmt.Errorf("prepare %s for logical replication: %w", VersionTable, err)
 	}
-	_, err := conn.Exec(ctx, "UPDATE "+VersionTable+" SET version = $1", len(steps))
+	_, err := conn.Exec(ctx, "UPDATE "+VersionTable+" SET version = $1, revision = $2", r.Schema, r.Revision)
 	return err
 }

@@ -3,7 +3,6 @@ package migrations_test
 import (
 	"fmt"
 	"io/fs"
-	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -18,14 +17,12 @@ import (
 // installLater installs a release that is some revisions ahead, with a migration unless that is empty.
 func installLater(t *testing.T, db *pgtest.DB, revisions int, migration string) {
 	tables, functions := next(t, migration, nil)
-	file := functions["payments/installation/get_installation.sql"]
-	file.Data = []byte(strings.Replace(string(file.Data),
-		fmt.Sprint("Revision ", sql.Revision), fmt.Sprint("Revision ", sql.Revision+revisions), 1))
 	var files fs.FS = tables
 	if migration == "" {
 		files = migrations.Files
 	}
-	require.NoError(t, migrations.ApplyFiles(t.Context(), db.Conn(t), files, functions))
+	revision := migrations.Own.Revision + revisions
+	require.NoError(t, migrations.ApplyRevision(t.Context(), db.Conn(t), files, functions, revision))
 }
 
 func rollBack(t *testing.T, db *pgtest.DB) error {
@@ -39,10 +36,12 @@ func TestOnWhichDatabasesAProgramRuns(t *testing.T) {
 		schemas, revisions int32
 		refusal            string
 	}{
-		{0, 0, ""}, {0, -1, ""}, {0, 1, ""}, {0, 9, ""}, {1, 1, ""}, {3, 1, ""},
-		{1, 0, "Use the newer one"}, {1, 2, "Use the newer one"}, {-1, -1, "run `payonce migrate`"},
+		{0, 0, ""}, {0, 1, ""}, {0, 9, ""}, {1, 1, ""}, {3, 1, ""},
+		{1, 0, "Use the newer one"}, {1, 2, "Use the newer one"},
+		{-1, -1, "run `payonce migrate`"}, {0, -1, "run `payonce migrate`"},
 	} {
-		err := migrations.Installed{Schema: migrations.Newest + c.schemas, Revision: sql.Revision + int(c.revisions)}.Check()
+		own := migrations.Own
+		err := migrations.Installed{Schema: own.Schema + c.schemas, Revision: own.Revision + int(c.revisions)}.Check()
 		if c.refusal == "" {
 			require.NoError(t, err, c)
 		} else {
@@ -59,7 +58,9 @@ func TestOnlyARollbackReplacesNewerFunctions(t *testing.T) {
 	later := dump(t, db)
 	require.NoError(t, migrations.Apply(t.Context(), db.Conn(t)))
 	require.Equal(t, later, dump(t, db))
-	require.Equal(t, sql.Revision+2, inspect(t, db.AppConn(t)).Revision)
+	installed, err := migrations.Inspect(t.Context(), db.AppConn(t))
+	require.NoError(t, err)
+	require.Equal(t, migrations.Own.Revision+2, installed.Revision)
 	require.NoError(t, rollBack(t, db))
 	require.Equal(t, own, dump(t, db))
 }

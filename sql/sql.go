@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,28 +17,6 @@ import (
 // GuardVersion is what guard.version() returns. Raise it with the first change to the guard's SQL after a release.
 // Values up to 13 equal the schema version. Later values are independent of it.
 const GuardVersion = 19
-
-// Revision counts the releases of the payment functions. Those up to 0.9.0 have revision 0.
-var Revision = ReadRevision(Files)
-
-var revisionLine = regexp.MustCompile(`-- Revision (\d{1,9})\.`)
-
-// ReadRevision returns the revision of the given source files. It is stated in payments.get_installation.
-func ReadRevision(files fs.FS) int {
-	source, err := fs.ReadFile(files, "payments/installation/get_installation.sql")
-	if err != nil {
-		panic(err) // the file is embedded, so this cannot fail
-	}
-	return FindRevision(string(source))
-}
-
-// FindRevision returns the revision that the source of payments.get_installation states.
-func FindRevision(source string) (revision int) {
-	if found := revisionLine.FindStringSubmatch(source); found != nil {
-		revision, _ = strconv.Atoi(found[1]) // at most nine digits
-	}
-	return revision
-}
 
 // Files holds the SQL source of the functions, in one folder per schema.
 //

@@ -25,7 +25,7 @@ func newMigrator(ctx context.Context, conn *pgx.Conn, log *slog.Logger) migratio
 }
 
 // checkSchema upgrades the database if autoMigrate is set. It rejects a database on which this program cannot run, and
-// warns of one that has another release's functions.
+// warns of one that has a newer release.
 func (s *settings) checkSchema(ctx context.Context, url string, log *slog.Logger) error {
 	return withConnection(ctx, url, func(conn *pgx.Conn) error {
 		if s.autoMigrate {
@@ -37,13 +37,9 @@ func (s *settings) checkSchema(ctx context.Context, url string, log *slog.Logger
 		if err != nil {
 			return err
 		}
-		versions := []any{"installed", installed.String(), "own", migrations.Own.String()}
-		switch {
-		case installed.IsAhead():
-			log.WarnContext(ctx, "the database has a newer release, on which this program can run", versions...)
-		case installed.HasOlderFunctions():
-			log.WarnContext(ctx, "the database has the functions of an earlier release: "+
-				"run `payonce migrate` once the last server of that release has stopped", versions...)
+		if installed.IsAhead() {
+			log.WarnContext(ctx, "the database has a newer release, on which this program can run",
+				"installed", installed.String(), "own", migrations.Own.String())
 		}
 		if err := installed.Check(); err != nil || s.databaseURL != "" {
 			return err

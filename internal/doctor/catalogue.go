@@ -164,9 +164,8 @@ var catalogue = map[Code]explanation{
 	ReleaseNewer: {Warning, "A newer release has upgraded the database. This program runs on it, " +
 		"but may not understand what that release has added, such as a new kind of case.",
 		"Finish the deployment of the newer release, or roll it back as docs/upgrading.md describes."},
-	FunctionsOld: {Warning, "An earlier release has installed its SQL functions. Payments work, " +
-		"but without this release's corrections to those functions.",
-		"Stop the servers of the earlier release, then run `payonce migrate` with this version of the program."},
+	FunctionsOld: {Problem, "An earlier release has installed its SQL functions: `payonce serve` refuses to start.",
+		"To upgrade, run `payonce migrate` with this version of the program."},
 	IndexMissing: {Warning, "Lists and metrics may read whole tables. Their results are right.",
 		"Run `payonce migrate` directly or through a session pooler. Payments continue while it builds the indexes."},
 	IndexBuilding: {Note, "Lists and metrics may be slow until the build ends. It waits for every older transaction.",

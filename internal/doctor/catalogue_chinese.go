@@ -117,8 +117,8 @@ var chinese = map[Code]Translation{
 		"请完成新版本的部署，或按照 docs/upgrading.md 回滚。",
 	},
 	FunctionsOld: {
-		"SQL 函数过旧", "较早的版本安装了它自己的 SQL 函数。支付照常进行，但缺少本版本对这些函数的修正。",
-		"请先停止较早版本的服务器，再用本版本的程序运行 `payonce migrate`。",
+		"SQL 函数过旧", "较早的版本安装了它自己的 SQL 函数，`payonce serve` 会拒绝启动。",
+		"如需升级，请用本版本的程序运行 `payonce migrate`。",
 	},
 	IndexMissing: {
 		"缺少索引", "列表和指标可能读取整张表，但结果是正确的。",

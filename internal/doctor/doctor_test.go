@@ -150,9 +150,8 @@ var inAnyDatabase = []proof{
 	{ContinuitySurvives, sql(`ALTER TABLE guard.continuity SET LOGGED`)},
 	{RefusalUnrefunded, sql(anOrder + `UPDATE payments.orders SET refused_at = now() - interval '61 minutes';
 		INSERT INTO payments.refusals (order_id, merchant, provider) VALUES ('o', 'shop', 'alipay')`)},
-	{FunctionsOld, sql(`CREATE OR REPLACE FUNCTION payments.get_installation() RETURNS text RETURN 'no revision'`)},
-	{ReleaseNewer, sql(`CREATE OR REPLACE FUNCTION payments.get_installation() RETURNS text LANGUAGE sql
-		AS 'SELECT current_database() -- Revision 1000.'`)},
+	{FunctionsOld, sql(`UPDATE public.payonce_schema_version SET revision = 0`)},
+	{ReleaseNewer, sql(`UPDATE public.payonce_schema_version SET revision = 1000`)},
 	{IndexMissing, sql(`DROP INDEX payments.cases_kind`)},
 	{IndexBuilding, sql(`DROP INDEX payments.cases_kind; SELECT pg_advisory_lock(9628173550095227)`)},
 	{ExtraUnrefunded, sql(anOrder + `

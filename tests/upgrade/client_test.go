@@ -26,6 +26,9 @@ import (
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
+// lastRelease is the only release whose programs must work with this version.
+var lastRelease = Releases[len(Releases)-1]
+
 func forEachRelease(t *testing.T, releases []Release, test func(*testing.T, Release)) {
 	t.Parallel()
 	for _, release := range releases {

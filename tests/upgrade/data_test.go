@@ -144,6 +144,11 @@ var columnsSinceRevision1 = map[string]string{
 	"payments.cases WHERE kind = 'paid_after_close' AND detail ->> 'cause' = 'refunded'": "case_id, detail",
 }
 
+// columnsSinceRevision2 is like columnsSince18, for dumps of 0.11.0 or later.
+var columnsSinceRevision2 = map[string]string{
+	"payments.cases WHERE kind = 'refund_stuck' AND order_id = 'long-pending'": "case_id, detail",
+}
+
 // listKeptColumns returns the entries of the columnsSince maps that apply to a release.
 func listKeptColumns(release Release) map[string]string {
 	kept := map[string]string{}
@@ -158,6 +163,9 @@ func listKeptColumns(release Release) map[string]string {
 	}
 	if release.Revision >= 1 {
 		maps.Copy(kept, columnsSinceRevision1)
+	}
+	if release.Revision >= 2 {
+		maps.Copy(kept, columnsSinceRevision2)
 	}
 	if release.Schema > 32 { // Only 0.8.0 gave a charge's reference to another.
 		delete(kept, "payments.movements WHERE unused AND number = movement_id")

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,8 +20,14 @@ import (
 // A server of an old release leaves a charge and a refund in doubt at each provider. A release older than schema 12
 // also records some refunds as failed, which the providers then apply after all. After the upgrade, the current
 // version must finish each of these charges and refunds under its original reference, so that no money moves twice.
+//
+// The old server only writes the data, and is stopped before the upgrade. Each change tries the last release, and the
+// nightly run all of them.
 func TestWorkInDoubt(t *testing.T) {
-	forEachRelease(t, listReleasesToRun(tier.Includes), func(t *testing.T, release Release) {
+	releases := slices.DeleteFunc(slices.Clone(Releases), func(r Release) bool {
+		return !tier.Includes(r == lastRelease)
+	})
+	forEachRelease(t, releases, func(t *testing.T, release Release) {
 		r := startReleased(t, release)
 		s := &scenario{t: t, release: release, server: r.servers[0], simulator: r.simulator.URL()}
 		resend := r.capture2C2P()

@@ -1,5 +1,5 @@
-// Package upgrade tests backward compatibility: after an upgrade, the data of a released version must still be
-// readable, and programs written against that version must still work.
+// Package upgrade tests backward compatibility: after an upgrade, the data of every release must still be
+// readable, and programs written against the last release must still work.
 package upgrade
 
 import (

@@ -30,10 +30,10 @@ func buildLaterRelease(t *testing.T, migration string) string {
 		require.Contains(t, string(content), old)
 		return strings.Replace(string(content), old, new, 1)
 	}
-	const revision, charge = "sql/payments/installation/get_installation.sql", "sql/payments/charges/start_charge.sql"
+	const revision, charge = "migrations/installed.go", "sql/payments/charges/start_charge.sql"
 	files := map[string]string{
-		revision: edit(revision, fmt.Sprintf("Revision %d.", migrations.Own.Revision),
-			fmt.Sprintf("Revision %d.", migrations.Own.Revision+1)),
+		revision: edit(revision, fmt.Sprintf("const revision = %d", migrations.Own.Revision),
+			fmt.Sprintf("const revision = %d", migrations.Own.Revision+1)),
 		charge: edit(charge, "\nBEGIN\n", "\nBEGIN\n    PERFORM payments.added_later();\n"),
 		"sql/payments/added_later.sql": "CREATE OR REPLACE FUNCTION payments.added_later()\nRETURNS void " +
 			"LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS 'BEGIN END';\n",
@@ -86,6 +86,16 @@ func rollBackALaterRelease(t *testing.T, db *pgtest.DB, firstFlags ...string) {
 	require.Contains(t, d.runPrinted("rollback"), "nothing to roll back")
 	d.requireRolledBack()
 	d.upgradeAgain()
+}
+
+// requireRolledBack allows the functions that only the newer release has. They stay, and nothing calls them.
+func (d *deployment) requireRolledBack() {
+	require.Subset(d.t, d.readFunctions(), d.oldFunctions)
+	require.True(d.t, d.findsOldFunctions("confirm"))
+	d.restart(0, d.released)
+	require.Empty(d.t, d.examine(d.released))
+	d.handOver(true)
+	d.requireSales()
 }
 
 func TestLaterReleaseWithAMigration(t *testing.T) {

@@ -29,92 +29,56 @@ import (
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
-	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
-// TestPromises checks that this version still has every public name of each release, such as its commands, flags, SQL
-// functions, JSON fields and metrics. New names are allowed.
+// TestPromises checks that this version still has every public name of the last release, such as its commands, flags,
+// SQL functions, JSON fields and metrics. New names are allowed.
 func TestPromises(t *testing.T) {
+	t.Parallel()
 	program, err := testenv.Build(t.Context(), folder(t))
 	require.NoError(t, err)
-	commands, reads := listCommands(t, program), findVariables(t, program)
-	forEachRelease(t, listReleasesToRun(tier.Includes), func(t *testing.T, release Release) {
-		checkPromises(t, release, promises(t, release, program, commands), reads)
-	})
-}
-
-func checkPromises(t *testing.T, release Release, kept []string, reads func(variable string) bool) {
-	promised := readNames(t)
-	maps.DeleteFunc(promised, func(_ string, ids []string) bool { return !slices.Contains(ids, release.formatID()) })
-	require.Greater(t, len(promised), 1000)
-	var broken []string
-	for _, promise := range slices.Sorted(maps.Keys(promised)) {
-		if name, ok := strings.CutPrefix(promise, "environment "); ok && reads(name) {
-			continue
-		}
-		if strings.HasSuffix(promise, "sku short or out of range. <nil>") {
-			continue // An unquoted comma made this part of a description look like a keyword.
-		}
-		if !slices.Contains(kept, promise) {
-			broken = append(broken, promise)
-		}
-	}
-	require.Empty(t, broken, "programs that know the released version depend on these, which are gone or changed:\n%s", strings.Join(broken, "\n"))
-}
-
-// namesFile lists the commands, flags, JSON fields and other public names that payonce's releases have had. Each line
-// has a list of releases (see formatID), a tab, and a name that was seen in those releases:
-//
-//	3,7,12,18,26	command payonce apikey
-//
-// A line lists every such release, not just the first, because whether a name is seen can depend on the data in a
-// release's database dump.
-const namesFile = "testdata/names.txt.gz"
-
-func readNames(t *testing.T) map[string][]string {
+	kept, reads := promises(t, program), findVariables(t, program)
 	content, err := readCompressed(namesFile)
 	require.NoError(t, err)
-	names := map[string][]string{}
-	for line := range strings.Lines(string(content)) {
-		schemas, name, ok := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
-		require.True(t, ok, line)
-		names[name] = strings.Split(schemas, ",")
+	broken := strings.Split(strings.TrimSpace(string(content)), "\n")
+	require.Greater(t, len(broken), 1000)
+	broken = slices.DeleteFunc(broken, func(promise string) bool {
+		name, isVariable := strings.CutPrefix(promise, "environment ")
+		return isVariable && reads(name) || slices.Contains(kept, promise)
+	})
+	for _, pattern := range intendedBreaks {
+		broken = slices.DeleteFunc(broken, regexp.MustCompile(pattern).MatchString)
 	}
-	return names
+	require.Empty(t, broken, "programs that know the released version depend on these, which are gone or changed:\n%s",
+		strings.Join(broken, "\n"))
 }
+
+// namesFile lists the commands, flags, JSON fields and other public names of the last release, one on each line.
+const namesFile = "testdata/names.txt.gz"
 
 // facts is a set of lines that describe a program's public interface, such as one line for each flag or JSON field.
 type facts map[string]bool
 
 func (f facts) add(format string, values ...any) { f[fmt.Sprintf(format, values...)] = true }
 
-func listCommands(t *testing.T, program string) facts {
+// promises runs a payonce program on the last release's data, and lists its public interface.
+func promises(t *testing.T, program string) []string {
+	t.Helper()
 	f := facts{}
 	f.commands(t, program, "")
-	return f
-}
-
-// promises runs a payonce program on a release's data, and lists its public interface.
-func promises(t *testing.T, release Release, program string, commands facts) []string {
-	t.Helper()
-	f := maps.Clone(commands)
 
 	db := pgtest.Empty(t)
 	conn := db.Conn(t)
-	require.NoError(t, release.Restore(t.Context(), conn))
+	require.NoError(t, lastRelease.Restore(t.Context(), conn))
 	skipLostRefundWait(t, conn)
 	waiting := queryStrings(t, conn, waitingWebhooksSQL)
 	runCommand(t, db, program, "migrate")
 	f.functions(t, conn)
 	f.outcomes(t, db.AppConn(t))
 	f.objects(t, program, db.URL)
-	f.server(t, program, db.AppURL, recorded(t, release), waiting)
-	if release.Schema >= 29 {
-		f.console(t, program, db.URL)
-	}
-	if release.Schema >= 36 {
-		f.consolePages(t, program, db)
-	}
+	f.server(t, program, db.AppURL, recorded(t, lastRelease), waiting)
+	f.console(t, program, db.URL)
+	f.consolePages(t, program, db)
 	return slices.Sorted(maps.Keys(f))
 }
 
@@ -181,7 +145,7 @@ const functionsSQL = `
 WITH called AS (
     SELECT p.*, p.oid::regproc::text AS name
       FROM pg_proc AS p
-     WHERE p.pronamespace = 'guard'::regnamespace AND obj_description(p.oid, 'pg_proc') !~ '^(Internal|Gone since)'
+     WHERE p.pronamespace = 'guard'::regnamespace AND obj_description(p.oid, 'pg_proc') !~ '^Internal'
 )
 SELECT format('sql %s needs (%s)', c.name, array_to_string(c.proargnames[1:c.pronargs - c.pronargdefaults], ', ')) FROM called AS c
 UNION ALL
@@ -219,9 +183,10 @@ func (f facts) outcomes(t *testing.T, conn *pgx.Conn) {
 		"SELECT guard.hold('s', 'k', " + fence + ")::text",
 		"SELECT guard.extend('s', 'k', " + fence + ", '1 minute')::text",
 		"SELECT guard.release('s', 'k', 1)::text",
-		"SELECT guard.abandon('s', 'k', " + fence + ")::text",
-		"SELECT state FROM guard.inspect('s', 'k')",
-		fmt.Sprintf(claim, "'k'", "'a'", ", p_lease => '1 minute', p_ttl => '1 hour'"),
+		fmt.Sprintf(claim, "'doubt'", "'a'", ""),
+		"SELECT guard.abandon('s', 'doubt', (SELECT fence FROM guard.inspect('s', 'doubt')))::text",
+		"SELECT state FROM guard.inspect('s', 'doubt')",
+		fmt.Sprintf(claim, "'doubt'", "'a'", ", p_lease => '1 minute', p_ttl => '1 hour'"),
 		"SELECT outcome FROM guard.complete('s', 'k', 1, 200, '{}', 'x')",
 		"SELECT outcome FROM guard.complete('s', 'k', " + fence + ", 200, NULL, 'x')",
 		"SELECT outcome FROM guard.complete('s', 'k', 1, 200, '{}', 'x')",
@@ -270,16 +235,17 @@ func (f facts) objects(t *testing.T, program, url string) {
 		"version", "doctor", "apikey list", "keys list", "keys list --state in_doubt", "keys show shop charge-in-doubt",
 		"keys show shop charge-given-up", "keys show shop charge-paid-wechat", "orders show parted", "orders show running",
 		"orders show sold-out", "cases list", "cases list --state resolved", "orders list", "payments list", "refunds list", "orders find parted",
-		"orders show dispute_open", "statement show 2026-12-25", "statement log --from 2026-12-01 --to 2026-12-31",
-		"statement show 2026-12-28", "statement show 2025-10", "statement imports 2026-12", "events list parted",
-		"statement show 2026-12-29", "orders show saved", "orders show by-hand", "orders show voucher", "keys show app stored",
-		"statement show 2026-12-30", "orders show inquired", "orders show till-rejected", "keys show app job-done",
-		"statement show 2027-01-01", "orders show dispute_partly_won", "keys show app noted", "keys show app paid",
+		"orders show dispute_open", "statement log --from 2027-01-01 --to 2027-01-31",
+		"statement show 2025-10", "statement imports 2027-01", "events list parted",
+		"orders show saved", "orders show by-hand", "orders show voucher", "keys show app stored",
+		"orders show inquired", "orders show till-rejected", "keys show app job-done",
+		"orders show dispute_partly_won", "keys show app noted", "keys show app paid",
 		"keys show app renewed", "keys list --state unsettled", "keys list --state dropped", "keys find noted --step charge",
-		"statement show 2027-01-02", "orders show refused", "orders show refused-blocked", "orders show passed-on",
+		"orders show refused", "orders show refused-blocked", "orders show passed-on",
 		"keys list --state released", "keys find released",
-		"statement show 2027-01-03", "orders show held", "orders show held-delivered", "orders list --state owed",
-		"statement show 2027-01-04", "orders show refused-for-good",
+		"orders show held", "orders show held-delivered", "orders list --state owed",
+		"orders show refused-for-good",
+		"statement show 2027-01-05", "orders show long-pending",
 	} {
 		args := append(strings.Fields(command), "--json")
 		if args[0] == "statement" {
@@ -435,8 +401,7 @@ var unseen = []string{
 	"minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems", "additionalProperties", "unevaluatedProperties",
 }
 
-// problems lists the problems of a response, which are its examples. Releases up to schema 27 had a schema for each
-// problem instead, so the facts have the form of those schemas' constants.
+// problems lists the problems of a response, which are its examples.
 func (f facts) problems(document map[string]any, path string, examples map[string]any) {
 	all := document["components"].(map[string]any)["examples"].(map[string]any)
 	for code := range examples {

@@ -5,6 +5,8 @@ package upgrade
 import (
 	"fmt"
 	"net/http"
+
+	"github.com/stretchr/testify/require"
 )
 
 func (r *recorder) refuse(order string) {
@@ -121,6 +123,16 @@ func (r *recorder) makeOwedBuyers() {
 func (r *recorder) leaveDueRefusals() {
 	r.exec(`SELECT payments.refuse_order('shop', 'refused-waiting');
 		UPDATE payments.refusals SET due_at = now() WHERE order_id = 'refused-retrying'`)
+}
+
+// leaveLongPendingRefund reports a refund as still pending after a week, which opens a case. Stop the server first.
+func (r *recorder) leaveLongPendingRefund() {
+	const refund = " WHERE order_id = 'long-pending' AND kind = 'refund'"
+	r.exec(`UPDATE payments.movements SET updated_at = now() - interval '8 days'` + refund)
+	r.exec(`SELECT payments.record_evidence(merchant, order_id, movement_id, '{"result": "pending"}')
+		FROM payments.movements` + refund)
+	require.Equal(r.t, []string{"refund_stuck"},
+		queryStrings(r.t, r.conn, "SELECT kind FROM payments.cases WHERE order_id = 'long-pending'"))
 }
 
 // makeDeclinedRuns leaves orders with three declined charges, and then a paid charge, an unpaid one or none.

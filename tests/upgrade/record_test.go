@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"os"
 	"os/exec"
@@ -41,7 +40,7 @@ type recorder struct {
 // TestRecordData writes the database dump and the responses of the newest release to testdata. Run it on the oldest
 // supported PostgreSQL. The files of older releases never change.
 func TestRecordData(t *testing.T) {
-	release := Releases[len(Releases)-1]
+	release := lastRelease
 	r := &recorder{scenario: scenario{t: t, release: release}, program: releasedProgram(t, release), db: pgtest.Empty(t)}
 	r.conn = r.db.Conn(t)
 	// Only an upgrade from 0.8.0 gives guard.upgrades a row, which decides the meaning of these keys.
@@ -82,6 +81,7 @@ func TestRecordData(t *testing.T) {
 	runCommand(t, r.db, r.program, "recover", "--end", "--force", "--yes")
 	r.leaveBackgroundWork()
 	r.leaveDueRefusals()
+	r.leaveLongPendingRefund()
 	r.makeTenantKeys()
 	r.makeJobKeys()
 	r.makeDroppedDoubts()
@@ -107,12 +107,12 @@ func writeCompressed(t *testing.T, name string, content []byte) {
 	require.NoError(t, os.WriteFile(name, compressed.Bytes(), 0o600))
 }
 
-// TestRecordNames adds the public names of the newest release to namesFile. It reads the release's dump, which is
+// TestRecordNames writes the public names of the last release to namesFile. It reads the release's dump, which is
 // embedded at compile time, so run it in a separate `go test` after TestRecordData.
 func TestRecordNames(t *testing.T) {
-	release := Releases[len(Releases)-1]
+	release := lastRelease
 	program := releasedProgram(t, release)
-	names := promises(t, release, program, listCommands(t, program))
+	names := promises(t, program)
 	variables, err := exec.CommandContext(t.Context(), "git", "-C", "../..", "grep", "-ohE", `"PAYONCE_[A-Z0-9_]*[A-Z0-9]"`,
 		release.Commit, "--", "cmd/payonce", "internal", ":!internal/lab", ":!internal/demo", ":!internal/pspsim", ":!internal/suites",
 		":!internal/testkit", ":!internal/rig", ":!*_test.go").Output()
@@ -129,15 +129,8 @@ func TestRecordNames(t *testing.T) {
 			names = append(names, "environment "+name)
 		}
 	}
-	listed := readNames(t)
-	for _, name := range names {
-		listed[name] = slices.Compact(append(listed[name], release.formatID()))
-	}
-	var lines []byte
-	for _, name := range slices.Sorted(maps.Keys(listed)) {
-		lines = fmt.Appendf(lines, "%s\t%s\n", strings.Join(listed[name], ","), name)
-	}
-	writeCompressed(t, namesFile, lines)
+	slices.Sort(names)
+	writeCompressed(t, namesFile, []byte(strings.Join(slices.Compact(names), "\n")+"\n"))
 }
 
 func (r *recorder) start() *demoenv.Server {
@@ -233,7 +226,7 @@ func (r *recorder) makeFinishedWork() {
 	r.actAsBuyer("stripe", "warned", "fraud_warning")
 	r.pay("inquired", "stripe")
 	r.actAsBuyer("stripe", "inquired", "inquiry")
-	for _, order := range []string{"new", "closed", "paid-wechat", "parted", "repaid", "dispute_open", "dispute_won", "dispute_lost"} {
+	for _, order := range []string{"closed", "paid-wechat", "parted", "repaid", "dispute_open", "dispute_won", "dispute_lost"} {
 		r.send(orderCall(order), http.StatusOK)
 	}
 }
@@ -418,6 +411,7 @@ func (r *recorder) makeCases() {
 		  FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN (SELECT kind FROM payments.cases)`)
 	r.exec(`SELECT payments.operator_resolve_case((SELECT max(case_id) FROM payments.cases WHERE kind = 'refund_failed'), 'ann', 'sent by bank transfer');
 		SELECT payments.record_delivery('shop', 'stocked', 'order_confirmation', '', 1, true, 'HTTP 204')`)
+	r.send(orderCall("new"), http.StatusOK) // Its case has changed its payment_status.
 	r.poll(call{Method: http.MethodGet, Path: "/v1/events?limit=3"}, http.StatusOK, "")
 }
 
@@ -435,9 +429,11 @@ func (r *recorder) crashWithWorkInFlight(server *demoenv.Server) {
 		running = append(running, chargeCall(order, provider), refundCall("dying"+provider, "dying"+provider+"1", 300))
 	}
 	r.pay("refunding", "wechat")
+	r.pay("long-pending", "wechat")
 	r.pay("given-back", "wechat")
 	defer failWebhooks(r.t, r.conn)()
 	r.send(refundCall("refunding", "pending-1", 300), http.StatusCreated)
+	r.send(refundCall("long-pending", "long-pending-1", 300), http.StatusCreated)
 	for provider := range currencies {
 		for _, op := range []string{"charge", "refund"} {
 			r.control("/faults", `{"provider":%q,"op":%q,"fault":"delay","delay_ms":600000}`, provider, op)

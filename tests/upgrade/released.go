@@ -11,7 +11,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -37,20 +36,18 @@ var Releases = []Release{
 	{Commit: "91e15ee46b95e02e03fe505e02fec3f379168c33", Schema: 32},
 	{Commit: "242350813508cf39ba65300baeff8d3d0331fde1", Schema: 36},
 	{Commit: "7fd44f9ee7a9acab84a90947930065aad58caf77", Schema: 36, Revision: 1},
+	{Commit: "dc7b307c0fe7443225291c14fcf6283cdb652ac6", Schema: 36, Revision: 2},
 }
 
 //go:embed testdata/*.gz
 var records embed.FS
 
-// Name identifies the release in file and test names.
-func (r Release) Name() string { return "schema" + r.formatID() }
-
-// formatID returns the schema version, followed by the revision if there is one, as in 36r1.
-func (r Release) formatID() string {
+// Name identifies the release in file and test names, as in schema32 or schema36r1.
+func (r Release) Name() string {
 	if r.Revision == 0 {
-		return strconv.Itoa(r.Schema)
+		return fmt.Sprint("schema", r.Schema)
 	}
-	return fmt.Sprintf("%dr%d", r.Schema, r.Revision)
+	return fmt.Sprintf("schema%dr%d", r.Schema, r.Revision)
 }
 
 func (r Release) file(extension string) string {

@@ -21,13 +21,15 @@ import (
 )
 
 // The owner of the schemas is no superuser.
-func TestRollbackToTheLastRelease(t *testing.T) {
+func TestTheLastReleaseServesOnThisOne(t *testing.T) {
 	t.Parallel()
-	rollBackToTheLastRelease(t, createOwnedDatabase(t))
+	serveWithTheLastRelease(t, createOwnedDatabase(t))
 }
 
-func rollBackToTheLastRelease(t *testing.T, db *pgtest.DB, firstFlags ...string) {
-	d := deployRelease(t, db, Releases[len(Releases)-1], firstFlags...)
+func serveWithTheLastRelease(t *testing.T, db *pgtest.DB, firstFlags ...string) {
+	released := releasedProgram(t, lastRelease)
+	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
+	d := startDeployment(t, db, released, servertest.Build(t))
 	d.upgrade()
 	d.restart(0, d.released, "--auto-migrate")
 	require.Contains(t, d.running[0].ReadLog(), "the database has a newer release")
@@ -35,23 +37,14 @@ func rollBackToTheLastRelease(t *testing.T, db *pgtest.DB, firstFlags ...string)
 	require.Equal(t, d.newFunctions, d.readFunctions())
 	d.handOver(true)
 
-	// The manual replaces all servers first. This one was forgotten.
-	require.Contains(t, d.runPrinted("rollback"), "rolled the payment functions back")
-	d.handOver(true)
-	d.restart(1, d.newer)
-	require.Contains(t, d.running[1].ReadLog(), "the database has the functions of an earlier release")
-	d.handOver(true)
-
 	d.restart(1, d.released)
-	d.requireRolledBack()
+	output, err := d.tryPrinted("rollback")
+	require.Error(t, err)
+	require.Contains(t, output, "the newer release has migrated the tables")
+	require.Equal(t, d.newFunctions, d.readFunctions())
+	d.handOver(true)
+	d.requireSales()
 	d.upgradeAgain()
-}
-
-// deployRelease installs a release, which today's program is to replace.
-func deployRelease(t *testing.T, db *pgtest.DB, release Release, firstFlags ...string) *deployment {
-	released := releasedProgram(t, release)
-	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
-	return startDeployment(t, db, released, servertest.Build(t))
 }
 
 // createOwnedDatabase returns an empty database whose URL is that of an owner who is no superuser.
@@ -155,16 +148,6 @@ func (d *deployment) upgrade() {
 	require.Empty(d.t, d.examine(d.newer))
 	d.restart(1, d.newer)
 	d.handOver(true)
-}
-
-// requireRolledBack allows the functions that only the newer release has. They stay, and nothing calls them.
-func (d *deployment) requireRolledBack() {
-	require.Subset(d.t, d.readFunctions(), d.oldFunctions)
-	require.True(d.t, d.findsOldFunctions("confirm"))
-	d.restart(0, d.released)
-	require.Empty(d.t, d.examine(d.released))
-	d.handOver(true)
-	d.requireSales()
 }
 
 func (d *deployment) upgradeAgain() {

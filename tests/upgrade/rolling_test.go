@@ -24,8 +24,6 @@ import (
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
-	"github.com/payonce/payonce/internal/testkit/tier"
-	"github.com/payonce/payonce/migrations"
 )
 
 var (
@@ -33,38 +31,11 @@ var (
 	clients = flag.Int("clients", 4, "how many clients charge in TestRollingRestart")
 )
 
-// oldestWorkingSchema identifies the oldest release whose running servers keep working after the current version has
-// migrated their database. You may raise this number, but never above the schema of the previous release.
-const oldestWorkingSchema = 18
-
-// listReleasesToRun returns the releases for a test that starts programs. Each change runs only the newest.
-func listReleasesToRun(includes func(isForEachChange bool) bool) (selected []Release) {
-	for i, release := range Releases {
-		if includes(i == len(Releases)-1) {
-			selected = append(selected, release)
-		}
-	}
-	return selected
-}
-
 // Two servers of the released version handle charges while the current version migrates their database and replaces
 // them one by one.
 func TestRollingRestart(t *testing.T) {
-	forEachRelease(t, listReleasesToRun(tier.Includes), rollingRestart)
-}
-
-func rollingRestart(t *testing.T, release Release) {
-	keepsWorking := release.Schema >= oldestWorkingSchema
-	var environment []string
-	if !keepsWorking {
-		// After the migration, a server this old cannot store the result of a provider call that it has begun. The
-		// client's retry then has to wait until the lease expires, so use a short lease.
-		environment = []string{"PAYONCE_LEASE=14s", "PAYONCE_PROVIDER_DEADLINE=4s"}
-	}
-	r := startReleased(t, release, environment...)
-	if !keepsWorking {
-		r.again = append(r.again, http.StatusGatewayTimeout)
-	}
+	t.Parallel()
+	r := startReleased(t, lastRelease)
 	shopping, close := context.WithCancel(t.Context())
 	defer close()
 	var everybody sync.WaitGroup
@@ -77,22 +48,11 @@ func rollingRestart(t *testing.T, release Release) {
 	probe := call{Method: http.MethodPost, Path: "/v1/charges", Key: "probe", Body: describeCharge("probe")}
 	got, err := probe.send(t.Context(), r.servers[0])
 	require.NoError(t, err)
-	probed := 0
-	if keepsWorking {
-		require.Equal(t, http.StatusCreated, got.Status, "the release keeps charging")
-		probed++
-	} else {
-		require.Equal(t, http.StatusServiceUnavailable, got.Status, "an older release moves no money")
-	}
+	require.Equal(t, http.StatusCreated, got.Status, "the release keeps charging")
 	for i := range r.running {
 		require.NoError(t, r.running[i].Stop())
-		// Releases without a revision start on no newer schema.
-		if release.Schema < int(migrations.Newest) && release.Revision == 0 {
-			require.ErrorContains(t, r.start(i, r.released), "a newer payonce has migrated the database")
-		} else if release == Releases[len(Releases)-1] {
-			require.NoError(t, r.start(i, r.released), "the previous release starts on this one's database")
-			require.NoError(t, r.running[i].Stop())
-		}
+		require.NoError(t, r.start(i, r.released), "the previous release starts on this one's database")
+		require.NoError(t, r.running[i].Stop())
 		require.NoError(t, r.start(i, r.newer))
 		time.Sleep(*rollFor / 8)
 	}
@@ -109,7 +69,7 @@ func rollingRestart(t *testing.T, release Release) {
 	for order, times := range charged {
 		require.Equal(t, 1, times, "charges of order %s", order)
 	}
-	require.Len(t, charged, r.orders+probed)
+	require.Len(t, charged, r.orders+1, "the orders and the probe")
 	t.Logf("%d orders, %d answers, of which %d said: try again", r.orders, r.answers.Load(), r.busy.Load())
 }
 
@@ -125,8 +85,6 @@ type rolling struct {
 
 	servers       []string
 	answers, busy atomic.Int64
-	again         []int        // the statuses after which a client retries
-	longest       atomic.Int64 // the longest time that a client waited for a result, in nanoseconds
 
 	mu     sync.Mutex
 	orders int
@@ -135,20 +93,19 @@ type rolling struct {
 }
 
 // startReleased starts two servers of the released version.
-func startReleased(t *testing.T, release Release, environment ...string) *rolling {
+func startReleased(t *testing.T, release Release) *rolling {
 	t.Helper()
 	db, released := pgtest.Empty(t), releasedProgram(t, release)
 	require.Contains(t, runCommand(t, db, released, "migrate"), fmt.Sprintf("schema version %d ", release.Schema))
-	return startRolling(t, db, released, servertest.Build(t), environment...)
+	return startRolling(t, db, released, servertest.Build(t))
 }
 
 // startRolling starts two servers of the program that has migrated the database.
-func startRolling(t *testing.T, db *pgtest.DB, released, newer string, environment ...string) *rolling {
+func startRolling(t *testing.T, db *pgtest.DB, released, newer string) *rolling {
 	t.Helper()
 	dir := folder(t)
 	r := &rolling{
 		t: t, db: db, released: released, newer: newer, options: make([]demoenv.ServerOptions, 2),
-		again: []int{http.StatusServiceUnavailable, http.StatusConflict}, environment: environment,
 	}
 	_, err := r.db.Conn(t).Exec(t.Context(), "SELECT payments.create_api_key(sha256($1), 'shop')", []byte(apiKey))
 	require.NoError(t, err)
@@ -250,12 +207,6 @@ func (r *rolling) shop(ctx, open context.Context, client int) {
 // does not have the wanted status, it is added to r.faults. It returns the response's body.
 func (r *rolling) insist(ctx context.Context, method, path, key string, want int, body string) string {
 	c := call{Method: method, Path: path, Key: key, Body: body}
-	asked := time.Now()
-	defer func() {
-		waited := int64(time.Since(asked))
-		for before := r.longest.Load(); waited > before && !r.longest.CompareAndSwap(before, waited); before = r.longest.Load() {
-		}
-	}()
 	for ctx.Err() == nil {
 		got, err := c.send(ctx, r.servers[rand.IntN(len(r.servers))])
 		if err != nil { // the server is being replaced, so try another, as a load balancer would
@@ -263,7 +214,7 @@ func (r *rolling) insist(ctx context.Context, method, path, key string, want int
 			continue
 		}
 		r.answers.Add(1)
-		if got.RetryAfter != "" && slices.Contains(r.again, got.Status) {
+		if got.RetryAfter != "" && (got.Status == http.StatusServiceUnavailable || got.Status == http.StatusConflict) {
 			r.busy.Add(1)
 			time.Sleep(50 * time.Millisecond)
 			continue
