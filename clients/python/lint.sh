@@ -3,5 +3,5 @@
 set -eu
 cd "$(dirname "$0")/../.."
 venv=$(clients/python/install-needs.sh path)
-"$venv/bin/ruff" check --quiet --no-cache --output-format concise --config clients/ruff.toml clients tests/packages examples/middleware examples/fastapi-shop
-"$venv/bin/mypy" --strict --no-error-summary --cache-dir "$venv/mypy-cache" clients/python/payonce examples/middleware/fastapi examples/fastapi-shop
+"$venv/bin/ruff" check --quiet --no-cache --output-format concise --config clients/ruff.toml clients tests/packages examples/fastapi-shop
+"$venv/bin/mypy" --strict --no-error-summary --cache-dir "$venv/mypy-cache" clients/python/payonce examples/fastapi-shop

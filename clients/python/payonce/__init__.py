@@ -20,8 +20,7 @@ __all__ += ["Doubt", "Paid", "Reconciled", "Unknown", "Unpaid", "Verdict"]
 if TYPE_CHECKING or find_spec("starlette"):
     from ._asgi.endpoint import join
     from ._asgi.guard import Guard
-    from ._asgi.legacy import IdempotencyGuard
 
-    __all__ += ["IdempotencyGuard", "join"]
+    __all__ += ["join"]
 else:
     from ._jobs.guard import Guard

@@ -60,10 +60,9 @@ def with_driver(driver: str, url: str = URL) -> str:
 
 
 def read_example(text: str) -> str:
-    """Returns the first code block that contains the given text, from the README, docs/*.md or 0.7.0's pages."""
+    """Returns the first code block that contains the given text, from the README or docs/*.md."""
     folder = Path(__file__).parent.parent
-    released = folder.parents[1] / "tests/packages/conformance/released/v0.7.0/pages/python.txt"
-    files = (folder / "README.md", *sorted(folder.glob("docs/*.md")), released)
+    files = (folder / "README.md", *sorted(folder.glob("docs/*.md")))
     pages = "".join(page.read_text("utf-8") for page in files)
     blocks = re.findall(r"```\w+\n(.*?)```", pages, re.DOTALL)
     return next(block for block in blocks if text in block)

@@ -365,8 +365,7 @@ class APITest(AppTest):
 
     def test_invalid_options(self) -> None:
         for kind in (ConnectionPool, psycopg.AsyncConnection, AsyncSession, AsyncEngine):
-            self.assertRaisesRegex(TypeError, "needs a pool", payonce.IdempotencyGuard, None, pool=object.__new__(kind), scope="shop")
-        self.assertRaises(TypeError, payonce.IdempotencyGuard, None, pool=URL)
+            self.assertRaisesRegex(TypeError, "needs a pool", payonce.Guard, object.__new__(kind))
         self.assertRaises(TypeError, self.guard.route, scope=None)
         for option in ("key", "classify", "transaction", "fingerprint"):
             self.assertRaisesRegex(TypeError, option, self.guard.route, scope="shop", **{option: "text"})

@@ -4,10 +4,10 @@ import json
 from typing import Any
 
 import payonce
-from fastapi import Depends, FastAPI
+from fastapi import Depends
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import Session
-from support import URL, AppTest, count_keys, with_driver
+from support import AppTest, count_keys, with_driver
 
 
 class RepeatedKeyTest(AppTest):
@@ -44,7 +44,7 @@ class RepeatedKeyTest(AppTest):
         self.route()(lambda: None)
         key, joined = self.key, f"{self.key}, {self.key}"
         await self.expect("201", "201 replay", key=key + ",1")
-        await self.expect("201", key=f'"{joined}"')  # this stores what earlier releases stored without the quotes
+        await self.expect("201", key=f'"{joined}"')  # a stored key may consist of two equal halves
         await self.expect("201 replay", key=joined)
         self.assertEqual([count_keys(name) for name in (key + ",1", joined, key)], [1, 1, 0])
 
@@ -62,10 +62,8 @@ class RefusalTest(AppTest):
     async def test_html_refusals_can_be_turned_off(self) -> None:
         self.start(html_refusals=False)
         self.route()(lambda: None)
-        for app in (self.app, payonce.IdempotencyGuard(FastAPI(), pool=URL, scope="shop", html_refusals=False)):
-            self.app = app
-            await self.post(key="", sec_fetch_mode="navigate")
-            self.assertEqual(json.loads(self.body)["code"], "idempotency_key_missing")
+        await self.post(key="", sec_fetch_mode="navigate")
+        self.assertEqual(json.loads(self.body)["code"], "idempotency_key_missing")
 
     async def test_only_a_page_navigation_gets_html(self) -> None:
         self.route()(lambda: None)

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import patch
 
+import httpx
 import payonce
 import test_django
 from django.db import connections
@@ -21,8 +22,7 @@ from payonce.django import Guard
 from psycopg_pool import ConnectionPool
 from sqlalchemy import NullPool, create_engine, make_url
 from sqlalchemy.orm import Session, sessionmaker
-from support import URL, AppTest, admin, with_driver
-from test_examples import ExampleCase
+from support import URL, AppTest, admin, read_example, with_driver
 from test_sessions import Write
 
 EXTRA = str(Path(sys.prefix, "extra"))  # where install-needs.sh puts these libraries
@@ -139,7 +139,22 @@ class Pg8000Test(AppTest):
             await self.expect("201", "201 replay", writes=1)
 
 
-class CeleryTest(ExampleCase):
+class CeleryTest(AppTest):
+    def load(self, *marks: str) -> None:
+        self.ledger: list[str] = []
+        self.loses_response, self.names = True, {"__name__": "shop"}
+        source = "".join(map(read_example, ("def charge(", "def pay(", *marks)))
+        with patch.dict(os.environ, PROVIDER_URL="http://provider.test"):
+            exec(source.replace("Guard(engine)", "Guard(engine, claim_timeout=120)"), self.names)
+        transport = httpx.MockTransport(self.respond)
+        self.names["provider"] = httpx.Client(base_url="http://provider.test", transport=transport)
+        self.addCleanup(self.names["engine"].dispose)
+
+    def respond(self, request: httpx.Request) -> httpx.Response:
+        """A provider that has forgotten all idempotency keys, so that each call charges."""
+        self.ledger.append(request.headers["Idempotency-Key"])
+        return httpx.Response(504 if self.loses_response else 201, json={"id": str(len(self.ledger))})
+
     def test_documented_task_outlasts_a_lease_and_alerts(self) -> None:
         from celery import Celery, signals
 

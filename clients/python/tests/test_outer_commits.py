@@ -23,7 +23,7 @@ from sqlalchemy.exc import DBAPIError, IntegrityError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 from sqlalchemy.pool import NullPool, StaticPool
-from support import URL, AppTest, admin, count_writes, wait_until, with_driver
+from support import AppTest, admin, wait_until, with_driver
 from test_sessions import Write
 
 admin.execute("CREATE TABLE audits (write int REFERENCES writes DEFERRABLE INITIALLY DEFERRED)")
@@ -1109,19 +1109,3 @@ class LostWritesTest(MiddlewareCase):
         self.commit_last(holds_response=False)
         self.route()(self.build_handler())
         await self.expect_one_warning("commit before the handler returns")
-
-    async def test_earlier_guard_warns_only_inside_the_middleware(self) -> None:
-        self.app = FastAPI()
-        self.app.add_middleware(payonce.IdempotencyGuard, pool=URL, scope="shop")
-        self.add_session(self.app, [commit])
-        self.app.post("/", status_code=201)(self.build_handler())
-        await self.expect_one_warning("add IdempotencyGuard after")
-
-        self.key, self.app = self.key + "-outside", FastAPI()
-        self.add_session(self.app, [fail_commit])
-        self.app.add_middleware(payonce.IdempotencyGuard, pool=URL, scope="shop")
-        self.app.post("/", status_code=201)(self.build_handler())
-        await self.expect("500", "409 outcome_unknown", writes=0)
-        with self.assertNoLogs("payonce"):
-            await self.expect("201", "201 replay", key=self.key + "x")
-        self.assertEqual(count_writes(self.key), 1)

@@ -41,7 +41,7 @@ func buildPython(ctx context.Context, root, _, runtime string) ([]string, error)
 			"port=os.environ['PORT'], threads=os.environ.get('POOL_SIZE', 16))"}
 	}
 	suite := root + "/" + findSuite(root)
-	path := []string{suite + "/" + folder, root + "/clients/python", root + "/examples/middleware/fastapi"}
+	path := []string{suite + "/" + folder, root + "/clients/python"}
 	if older != "" {
 		path = append(path, venv+"/"+older)
 	}

@@ -3,7 +3,6 @@
 package conformance_test
 
 import (
-	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -19,10 +18,8 @@ func listPythonTargets() []*target {
 			name: "python-psycopg-sqlalchemy", runtime: "python", environments: true, trips: buildPsycopgTrips(1),
 			env: []string{"SQLALCHEMY=sync"},
 		},
-		{name: "python-asyncpg-legacy", runtime: "python", legacy: true, env: []string{asyncpg, "SQLALCHEMY=async"}},
 		{name: "debian-psycopg", runtime: "debian-python", pooled: true, trips: promisedTrips},
 		{name: "debian-asyncpg-sqlalchemy", runtime: "debian-python", trips: promisedTrips, env: []string{asyncpg, "SQLALCHEMY=async"}},
-		{name: "debian-psycopg-legacy", runtime: "debian-python", legacy: true},
 	}
 	for _, s := range targets {
 		s.masksErrors, s.without, s.own = true, []string{"broken response"}, []scenario{{"FastAPI", true, checkFastAPI}}
@@ -84,49 +81,4 @@ func runPythonTests(t *testing.T, command string) {
 func TestPythonPackage(t *testing.T) {
 	t.Parallel()
 	runPythonTests(t, "pytest")
-}
-
-// Each program was written for one release. It runs first with that release's package and then with the current one,
-// which must replay the keys of the first run. Both runs use the current SQL.
-func TestReleasedPython(t *testing.T) {
-	t.Parallel()
-	t.Run("first release", func(t *testing.T) {
-		checkReleasedPython(t, "v0.3.0", "4e63e1b", "main",
-			"/options", "/transaction", "/pool", "/session", "/earlier/hold")
-	})
-	t.Run("format 4", func(t *testing.T) {
-		checkReleasedPython(t, "v0.4.0", "f9bf0018", "format4",
-			"/begin", "/isolation", "/commit", "/joined", "/django/orders")
-	})
-	t.Run("format 5", func(t *testing.T) {
-		checkReleasedPython(t, "v0.5.0", "3eff043c", "format5",
-			"/tenant", "/durable", "/snapshot", "/pool", "/own", "/django/orders")
-	})
-	t.Run("format 6", func(t *testing.T) {
-		checkReleasedPython(t, "v0.6.0", "226500bc", "format6",
-			"/wait", "/job", "/async-job", "/django/orders", "/django/job")
-	})
-}
-
-func checkReleasedPython(t *testing.T, release, commit, module string, paths ...string) {
-	p := newPythonProject(t)
-	p.run(`PYTHONPATH=$ROOT/clients/python python -B -m payonce install
-		psql -c 'CREATE TABLE public.orders (id text)' "$DATABASE_URL"
-		git -C "$ROOT" archive --prefix=released/ ` + commit + `:clients/python | tar -x`)
-	var earlier []request
-	for _, source := range []string{"released", "$ROOT/clients/python"} {
-		s := p.serve(`PYTHONPATH=` + source + `:$ROOT/tests/packages/conformance/released/` + release +
-			`/python exec python -B -m uvicorn ` + module + ":app")
-		for _, r := range earlier {
-			require.Equal(t, r.id, s.expect(t, r, "201 replay").header.Get("X-Receipt"))
-		}
-		for _, path := range paths {
-			r := newRequest(path)
-			require.Equal(t, s.expect(t, r, "201").body, s.expect(t, r, "201 replay").body)
-			earlier = append(earlier, r)
-		}
-		s.expect(t, newRequest("/release"), "503", "503")
-		s.Kill()
-		require.Equal(t, strconv.Itoa(len(earlier)), p.countOrders())
-	}
 }

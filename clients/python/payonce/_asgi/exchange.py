@@ -43,7 +43,7 @@ class Exchange:
     _writes: writes.Writes | None = None  # only for a claimed key without a transaction
     _postponed: PostponedResponse | None = None
 
-    def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int, engine: object = None) -> None:
+    def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int, engine: object) -> None:
         self.attempt: Attempt | None = None
         self.tasks: PostponedTasks | None = None
         self.is_task_cancelled = watch_task()
@@ -62,8 +62,8 @@ class Exchange:
         self._answer: http.Response | None = None  # a replay or a refusal
 
     async def begin(
-        self, options: Options, request: Request, owner: Sequence[object], injected: Mapping[str, object] | None = None,
-        transaction: Transaction | None = None, handler_name: str = "",
+        self, options: Options, request: Request, owner: Sequence[object], injected: Mapping[str, object],
+        transaction: Transaction | None, handler_name: str,
     ) -> Response | None:
         """Claims the request's key, or returns what to send instead of running the handler.
 
@@ -77,7 +77,7 @@ class Exchange:
             elif not (options.optional and not request.scope["idempotency_claim"].key):
                 raise RuntimeError("this request is guarded twice")
             return None
-        attempt, injected, key, self._answer = Attempt(options, transaction, handler_name), injected or {}, None, None
+        attempt, key, self._answer = Attempt(options, transaction, handler_name), None, None
         self._html_refusals = options.html_refusals
         start: Callable[[], Work[http.Response | None]]
         turn: tuple[str, ...] = ()
@@ -222,10 +222,10 @@ class Exchange:
         while not (self._has_body or self._disconnected) and len(self._body) <= limit:
             self._unread.append(await run_in_loop(self._record()))
 
-    async def run(self, app: ASGIApp, can_respond_early: Callable[[], bool] = bool, gate: asyncio.Semaphore | None = None) -> None:
+    async def run(self, app: ASGIApp, gate: asyncio.Semaphore | None) -> None:
         """Runs the app, and then the handler's background tasks."""
         try:
-            await self._serve(app, can_respond_early, gate)
+            await self._serve(app, gate)
         except Exception:
             # A dependency failed to close, but the handler's work has committed.
             if self.tasks and self._has_sent_response and not (self._postponed and self._postponed.has_failed()):
@@ -244,14 +244,14 @@ class Exchange:
             await self._postponed.settle_if_kept()
         await tasks.run()
 
-    async def _serve(self, app: ASGIApp, can_respond_early: Callable[[], bool], gate: asyncio.Semaphore | None) -> None:
+    async def _serve(self, app: ASGIApp, gate: asyncio.Semaphore | None) -> None:
         """Runs the app. The response is normally held back until the app returns, because a dependency or middleware may still commit."""
 
         async def send(message: Message) -> None:
             if self._answer:
                 self._held.append(message)
             elif self.attempt:
-                await self.hold(message, self._send, self.responds_early or can_respond_early())
+                await self.hold(message, self._send, self.responds_early)
             else:
                 await self._send(message)
 

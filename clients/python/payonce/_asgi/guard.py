@@ -87,7 +87,8 @@ class Guard(jobs.Guard):
     ) -> Awaitable[None]:
         """Handles one ASGI call. It is not async, because each extra coroutine layer costs time whenever the request resumes."""
         if scope["type"] == "lifespan":
-            send = call_before(call_before(send, "lifespan.shutdown.", self.close), "lifespan.startup.complete", self._check_at_startup)
+            send = _call_before(send, "lifespan.shutdown.", self.close)
+            send = _call_before(send, "lifespan.startup.complete", self._check_at_startup)
         if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
             return app(scope, receive, send)
         self._database.note_server_loop()
@@ -162,7 +163,7 @@ def _describe_in_openapi(app: Any) -> None:
         describe_in_openapi(app)
 
 
-def call_before(send: Send, event: str, function: Callable[[], Awaitable[None]]) -> Send:
+def _call_before(send: Send, event: str, function: Callable[[], Awaitable[None]]) -> Send:
     async def forward(message: Message) -> None:
         if message["type"].startswith(event):
             await function()

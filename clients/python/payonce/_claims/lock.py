@@ -79,7 +79,7 @@ class LockClaim(KeyClaim):
         return self._build_call("record_claim", has_effects)
 
     def build_close(self, result: Row) -> Call:
-        return self._build_call("store", *result, self._key.options.store_408)
+        return self._build_call("store", *result, False)  # a 408 is not stored
 
     async def close(self, call: Call, commit_here: Commit | None) -> Row:
         if self._inside:

@@ -23,7 +23,6 @@ class Options:
     key: Any = None
     optional: bool = False
     classify: Callable[[Response], Result | None] | None = None
-    store_408: bool = False
     durable_claim: bool = False
     fingerprint: Any = "raw"
     note: Any = None

@@ -94,7 +94,7 @@ class RowClaim(KeyClaim):
     def build_close(self, result: Row) -> Call:
         key, options = self._key, self._key.options
         statement = key.statements["close_here" if key.is_transactional else "close_request"]
-        settings = (options.recovers, options.store_408, options.ttl, key.schema)
+        settings = (options.recovers, False, options.ttl, key.schema)  # a 408 is not stored
         return statement, (*self._holder, self._took_over, *key.request, *result, *settings)
 
     def build_success(self, result: Row) -> Call:

@@ -53,7 +53,7 @@ async def claim_beside(key: Key, fetch: Fetch, suffix: str, has_snapshot: bool |
     has_snapshot=None means unknown, and is treated as True when choosing between the row and the lock.
     """
     is_isolated = await read_surroundings(key, fetch, suffix, bool(has_snapshot))
-    # Without a note, the handler still runs, because a released program may begin by rolling back, which works.
+    # Without a note, the handler still runs, because it may begin by rolling back, which works.
     if is_isolated and has_snapshot and key.note:
         raise SetupError(
             "its transaction has already run a query above READ COMMITTED, so it could not commit with a note;"

@@ -17,16 +17,14 @@ from fastapi.concurrency import run_in_threadpool
 from fastapi.middleware.cors import CORSMiddleware
 from fastapi.middleware.gzip import GZipMiddleware
 from fastapi.responses import JSONResponse
-from idempotency_guard import Claim, IdempotencyGuard
-from payonce import Guard, once
+from payonce import Claim, Guard, once
 from payonce._core.threads import enter
 from payonce._postgres.statements import fetch, fetch_sync
 from pydantic import BaseModel
 
-SCHEMA, DRIVER, LEGACY = os.environ["SCHEMA"], os.environ.get("DRIVER", "psycopg"), bool(os.environ.get("LEGACY"))
+SCHEMA, DRIVER = os.environ["SCHEMA"], os.environ.get("DRIVER", "psycopg")
 PLAIN_URL = os.environ["DATABASE_URL"].split("?")[0]
 URL = f"postgresql+{DRIVER}:" + PLAIN_URL.split(":", 1)[1]
-CLAIM: Any = Depends(Claim.of) if LEGACY else None
 POOL_SIZE = int(os.environ.get("POOL_SIZE", 10))
 IS_DIRECT = SCHEMA == "guard" and not os.environ.get("PGBOUNCER")  # a pooled target has a renamed schema
 app = FastAPI()
@@ -106,16 +104,7 @@ if ORM := os.environ.get("SQLALCHEMY"):
         begin = sessionmaker(create_async_engine(URL, **limits), class_=AsyncSession).begin
 
 app.add_middleware(GZipMiddleware)
-if not LEGACY:
-    guard.attach(app)
-elif DRIVER == "asyncpg":
-    import asyncpg
-
-    pool: Any = asyncpg.create_pool(PLAIN_URL, min_size=0, statement_cache_size=0)
-else:
-    from psycopg_pool import AsyncConnectionPool
-
-    pool = AsyncConnectionPool(PLAIN_URL, open=False)
+guard.attach(app)
 
 
 async def authenticate(request: Request) -> str:
@@ -125,15 +114,9 @@ async def authenticate(request: Request) -> str:
 
 
 def post(path: str, **options: Any) -> Callable[[Any], Any]:
-    async def identify(request: Request) -> str | None:
-        return request.headers.get("authorization") if request.url.path == path != "/unscoped" else None
-
     def register(handler: Any) -> Any:
-        guarded = handler
-        if not LEGACY:
-            guarded = guard.route(scope=identify if path == "/unscoped" else Depends(authenticate), **options)(handler)
-        elif not {"transaction", "wait"} & set(options):
-            app.add_middleware(IdempotencyGuard, pool=pool, scope=identify, schema=SCHEMA, **options)
+        scope = (lambda request: None) if path == "/unscoped" else Depends(authenticate)
+        guarded = guard.route(scope=scope, **options)(handler)
         app.post(path, status_code=201, dependencies=[Depends(authenticate)])(guarded)
         return handler
 
@@ -171,7 +154,7 @@ class Order(BaseModel):
 @post("/recovering", recovers=True)
 @post("/waiting", wait=60)
 @post("/waiting/briefly", wait=0.3)
-def charge(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim = CLAIM) -> dict[str, str]:
+def charge(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim) -> dict[str, str]:
     done = claim.recovered and call_provider("GET", order.order_id) == 200
     status = 201 if done else call_provider("POST", order.order_id, claim.downstream_key)
     if status == 503:
@@ -190,7 +173,7 @@ def charge(order: Order, response: Response, tasks: BackgroundTasks, claim: Clai
 @post("/orders/durable", transaction=begin if ORM else True, durable_claim=True)
 @post("/orders/short-lease", transaction=begin if ORM else True, lease=1)
 @post("/orders/waiting", transaction=begin if ORM else True, wait=60)
-async def create_order(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim = CLAIM) -> Any:
+async def create_order(order: Order, response: Response, tasks: BackgroundTasks, claim: Claim) -> Any:
     await insert(claim.tx, order.order_id)
     if order.sql:
         await fetch(claim.tx, order.sql, ())
@@ -198,7 +181,7 @@ async def create_order(order: Order, response: Response, tasks: BackgroundTasks,
 
 
 @post("/held", recovers=True)
-async def create_held_order(order: Order, claim: Claim = CLAIM) -> Order:
+async def create_held_order(order: Order, claim: Claim) -> Order:
     await asyncio.to_thread(call_provider, "POST", order.order_id)
     async with enter(begin()) as tx:
         await claim.hold(tx)
@@ -319,7 +302,7 @@ async def insert_unguarded(request: Request) -> Response:
 
 
 @post("/one-transaction", transaction=Depends(get_db) if ORM else True)
-async def insert_guarded(claim: Claim = CLAIM) -> Response:
+async def insert_guarded(claim: Claim) -> Response:
     await execute(claim.tx, "INSERT INTO orders (order_id) VALUES (%s)", claim.key)
     return Response(status_code=204)
 

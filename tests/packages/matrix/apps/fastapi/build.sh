@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: build.sh PACKAGES OUT FORMAT. See ../README.md.
+# Usage: build.sh PACKAGES OUT. See ../README.md.
 set -eu
 venv=$(clients/python/install-needs.sh path)
 cp -R "$1/python/payonce" "$(dirname "$0")"/*.py "$2"

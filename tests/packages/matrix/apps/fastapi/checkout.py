@@ -7,11 +7,10 @@ import payonce
 from fastapi import Depends, Header
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel
-from shop import FORMAT, LEASE, app, describe_job, get_db, guard, log_in, provider
+from shop import LEASE, app, describe_job, get_db, guard, log_in, provider
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession
 
-HAS_NOTES = FORMAT >= 7
 RECORD = text("SELECT record_charge(:id, :order_id, :status, :has_response)")
 Charge = dict[str, str]
 
@@ -25,8 +24,8 @@ async def write_note(purchase: Purchase) -> dict[str, Any]:
     return purchase.model_dump()
 
 
-def name_charge(purchase: Purchase, attempt: "payonce.Claim | payonce.Doubt") -> dict[str, str]:
-    key = attempt.reference("charge") if HAS_NOTES and purchase.use_reference else attempt.downstream_key
+def name_charge(purchase: Purchase, attempt: payonce.Claim | payonce.Doubt) -> dict[str, str]:
+    key = attempt.reference("charge") if purchase.use_reference else attempt.downstream_key
     return {"order": purchase.order_id, "key": key}
 
 
@@ -49,7 +48,7 @@ async def sell(purchase: Purchase, db: AsyncSession, claim: payonce.Claim) -> st
     return await db.scalar(RECORD, {**charge, "has_response": False})
 
 
-async def settle(db: AsyncSession, doubt: "payonce.Doubt", charges: list[Charge]) -> "payonce.Verdict":
+async def settle(db: AsyncSession, doubt: payonce.Doubt, charges: list[Charge]) -> payonce.Verdict:
     def describe(order_id: str, result: str) -> tuple[Any, ...]:
         return (result,) if doubt.target == "RUN" else build_response(order_id, result)
 
@@ -63,7 +62,7 @@ async def settle(db: AsyncSession, doubt: "payonce.Doubt", charges: list[Charge]
 
 def add_checkout(form: str) -> None:
     def list_options(note: object) -> dict[str, Any]:
-        return {"recovers": "recovers" in form, "lease": LEASE} | ({"note": note} if HAS_NOTES else {})
+        return {"recovers": "recovers" in form, "lease": LEASE, "note": note}
 
     @app.post("/checkout/routes/" + form)
     @guard.route(scope=Depends(log_in), transaction=Depends(get_db), **list_options(Depends(write_note)))

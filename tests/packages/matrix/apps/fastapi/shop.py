@@ -11,7 +11,7 @@ from fastapi import Depends, FastAPI, Header
 from sqlalchemy import NullPool, make_url, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
-FORMAT, URL = int(os.environ["FORMAT"]), os.environ["DATABASE_URL"]
+URL = os.environ["DATABASE_URL"]
 LEASE = 4
 OUTCOMES = {
     "InProgressError": "in_progress", "UnavailableError": "unavailable", "InDoubtError": "in_doubt",
@@ -27,7 +27,7 @@ provider = httpx.AsyncClient(
     base_url="http://" + os.environ["PROVIDER"], timeout=None, limits=httpx.Limits(), trust_env=False,
 )
 app = FastAPI()
-guard = payonce.Guard(engine if FORMAT >= 5 else URL)
+guard = payonce.Guard(engine)
 guard.attach(app)
 
 
