@@ -52,7 +52,7 @@ overhead: ## Measure in a minute how much latency the guard adds here; needs onl
 .PHONY: test-all
 test-all: test test-unit test-slow test-nightly test-pooler matrix simulate test-race ## Run all tests except on Docker and Citus, and install what they need
 	@scripts/test.sh other-race
-	@scripts/test.sh matrix -run TestReleases
+	@scripts/test.sh matrix -run TestPreviousRelease
 
 .PHONY: test-unit
 test-unit: ## Run the other fast tests: commands, console, proxy, statements, the guard's model
@@ -88,8 +88,8 @@ tools: ## Install what the slow tests, the linters and the benchmark need
 	@scripts/install-test-needs.sh
 
 .PHONY: matrix
-matrix: tools ## Count charges and orders of every package under faults (CELLS=go/kill RELEASE=0.6.0)
-	@scripts/test.sh matrix -cells '$(value CELLS)' -release '$(RELEASE)'
+matrix: tools ## Count charges and orders of every package under faults (CELLS=go/kill)
+	@scripts/test.sh matrix -cells '$(value CELLS)'
 
 .PHONY: chaos
 chaos: ## Break everything for minutes and judge whether anybody paid twice (CHAOS="--seed 7 --failover synchronous")

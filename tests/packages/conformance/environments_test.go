@@ -16,7 +16,7 @@ const (
 )
 
 // runEnvironments repeats the transactional scenarios with a pool of one connection, behind PgBouncer, at stricter
-// isolation levels, and alongside older releases. The argument "single" is the instance whose pool has one connection.
+// isolation levels, and alongside the previous release. The argument "single" is the instance whose pool has one connection.
 func runEnvironments(t *testing.T, s, single *target) {
 	t.Run("pool of one", func(t *testing.T) { runTransactionalScenarios(t, single, s) })
 
@@ -39,26 +39,19 @@ func runEnvironments(t *testing.T, s, single *target) {
 		})
 	}
 
-	rows, locks := startReleased(t, s, clientapps.RowRelease), startReleased(t, s, clientapps.LockRelease)
-	unrenewed, renewed := startReleased(t, s, clientapps.JobsRelease), startReleased(t, s, clientapps.NotesRelease)
-	releases := map[string]*target{"0.4.0": rows, "0.5.0": locks, "0.6.0": unrenewed, "0.7.0": renewed}
-	for name, released := range releases {
-		t.Run("duplicates at "+name, func(t *testing.T) { runTransactionalScenarios(t, s, released) })
-		t.Run("holder at "+name, func(t *testing.T) { runTransactionalScenarios(t, released, s) })
-	}
-	t.Run("kill -9", func(t *testing.T) { checkKillInEnvironments(t, s, pooled, locks) })
-	t.Run("kill -9 of 0.4.0", func(t *testing.T) { checkKilledHolder(t, s, rows) })
-	t.Run("kill -9 of 0.5.0", func(t *testing.T) { checkKilledHolder(t, s, locks) })
-	t.Run("kill -9 of 0.6.0", func(t *testing.T) { checkKilledHolder(t, s, unrenewed) })
-	t.Run("kill -9 of 0.7.0", func(t *testing.T) { checkKilledHolder(t, s, renewed) })
+	released := startReleased(t, s)
+	t.Run("duplicates at the previous release", func(t *testing.T) { runTransactionalScenarios(t, s, released) })
+	t.Run("holder at the previous release", func(t *testing.T) { runTransactionalScenarios(t, released, s) })
+	t.Run("kill -9", func(t *testing.T) { checkKillInEnvironments(t, s, pooled, released) })
+	t.Run("kill -9 of the previous release", func(t *testing.T) { checkKilledHolder(t, s, released) })
 }
 
-func startReleased(t *testing.T, s *target, release string) *target {
-	command, err := clientapps.BuildReleased(t.Context(), findRoot(t), t.TempDir(), s.runtime, release)
+func startReleased(t *testing.T, s *target) *target {
+	command, err := clientapps.BuildReleased(t.Context(), findRoot(t), t.TempDir(), s.runtime)
 	require.NoError(t, err)
 	released := *s
-	released.command, released.release = command, release
-	return released.start(t)
+	released.command = command
+	return released.start(t, defaultClaimTimeout)
 }
 
 // expectIsolation checks that a purchase ran at the given isolation level. This shows that the app did not override
@@ -98,7 +91,7 @@ func checkKilledHolder(t *testing.T, s, victim *target) {
 	p := s.newOrder(t, "")
 	victim.sendPaused(t.Context(), t, p.request)
 	victim.Kill()
-	if victim.claimsWithLock() {
+	if victim.hasOldSnapshot {
 		s.awaitUnlocked(t)
 		s.expectOrdered(t, p, s.expect(t, p.request, "201", "201 replay"))
 		return

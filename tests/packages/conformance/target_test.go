@@ -55,7 +55,7 @@ type target struct {
 	environments bool
 	// readsBeforeGuard means that the app's authentication runs a query in the route's transaction, before the claim.
 	// hasOldSnapshot means that it does so at an isolation level above READ COMMITTED. The transaction's snapshot is
-	// then older than the claim, so the transaction would not see the claim's row.
+	// then older than the claim, so it would not see the claim's row, and the key is claimed with a lock.
 	readsBeforeGuard, hasOldSnapshot bool
 	// masksErrors means that the app's error handler can turn an exception into a success status. It responds 202 if
 	// the provider returned 202.
@@ -77,16 +77,8 @@ type target struct {
 	log     *os.File
 	// upstream is the address of PostgreSQL or PgBouncer. Each instance of the app reaches it through its own relay.
 	upstream string
-	// release is the Git commit of the earlier release that the instance runs. It is empty for the current code.
-	release string
 	// distributed means that the keys are on the workers of a Citus cluster.
 	distributed bool
-}
-
-// claimsWithLock reports whether the instance's transactional routes claim a key with an advisory lock, instead of
-// committing a row before the handler runs.
-func (s *target) claimsWithLock() bool {
-	return s.release == clientapps.LockRelease || s.hasOldSnapshot
 }
 
 func (s *target) isProxy() bool { return s.runtime == "proxy" }

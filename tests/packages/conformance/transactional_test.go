@@ -17,21 +17,20 @@ import (
 // first attempt, and peer gets the duplicates.
 func runTransactionalScenarios(t *testing.T, s, peer *target) {
 	for _, c := range []struct {
-		name    string
-		applies bool
-		run     func(t *testing.T, s, peer *target)
+		name string
+		run  func(t *testing.T, s, peer *target)
 	}{
-		{"50 duplicates", true, checkFiftyDuplicates},
-		{"key in flight", true, checkKeyInFlight},
-		{"duplicates during a decline", true, checkDuplicatesDuringDecline},
-		{"frozen holder", true, checkFrozenHolder},
-		{"early commit", true, checkEarlyCommit},
-		{"failed commit", true, checkFailedCommit},
-		{"lost connection", s.release == "", checkLostConnection},
-		{"confirmed commit", s.release == "", checkConfirmedCommit},
-		{"unconfirmed commit", s.release == "", checkUnconfirmedCommit},
+		{"50 duplicates", checkFiftyDuplicates},
+		{"key in flight", checkKeyInFlight},
+		{"duplicates during a decline", checkDuplicatesDuringDecline},
+		{"frozen holder", checkFrozenHolder},
+		{"early commit", checkEarlyCommit},
+		{"failed commit", checkFailedCommit},
+		{"lost connection", checkLostConnection},
+		{"confirmed commit", checkConfirmedCommit},
+		{"unconfirmed commit", checkUnconfirmedCommit},
 	} {
-		if c.applies && !slices.Contains(s.without, c.name) {
+		if !slices.Contains(s.without, c.name) {
 			t.Run(c.name, func(t *testing.T) { c.run(t, s, peer) })
 		}
 	}
@@ -86,7 +85,7 @@ func checkKeyInFlight(t *testing.T, s, peer *target) {
 	p := s.newOrder(t, "")
 	other := p.withBody(`{"order_id":"other"}`)
 	finish := s.sendPaused(t.Context(), t, p.request)
-	require.Equal(t, !s.claimsWithLock(), s.countKeys(t, p.id) == 1, "the claim is committed before the handler runs")
+	require.Equal(t, !s.hasOldSnapshot, s.countKeys(t, p.id) == 1, "the claim is committed before the handler runs")
 	peer.sendDuplicate(t.Context(), p.request).expect(t, "409 key_in_progress")
 	peer.expect(t, other, "422 key_reused")
 	first := finish().expect(t, "201")
@@ -130,14 +129,14 @@ func checkDuplicatesDuringDecline(t *testing.T, s, peer *target) {
 func checkFrozenHolder(t *testing.T, s, peer *target) {
 	const shortLease = time.Second
 	p := s.newOrder(t, "")
-	if s.claimsWithLock() {
+	if s.hasOldSnapshot {
 		p.path += "/short-lease"
 	}
 	first, retried := make(chan response, 1), make(chan response, 1)
 	resume := s.pauseStep(t, "write", p.id, func() { go func() { first <- s.send(t.Context(), p.request) }() })
 	thaw := s.freeze(t)
 	resume()
-	if s.claimsWithLock() {
+	if s.hasOldSnapshot {
 		time.Sleep(2 * shortLease)
 	} else {
 		s.expireLease(t, p.id)
@@ -153,7 +152,7 @@ func checkFrozenHolder(t *testing.T, s, peer *target) {
 	// The exception is a retry whose server (peer) claims with an advisory lock. Such a retry takes the key over only
 	// when its handler ends. So the first request wins if the retry's handler is still waiting for the locked row.
 	winner, loser := retried, first
-	if len(retried) == 0 && peer.claimsWithLock() {
+	if len(retried) == 0 && peer.hasOldSnapshot {
 		winner, loser = first, retried
 	}
 	thaw()
@@ -203,7 +202,7 @@ func checkLostConnection(t *testing.T, s, peer *target) {
 		p := s.newOrder(t, "")
 		finish := s.sendPaused(t.Context(), t, p.request)
 		require.Positive(t, s.relay.cutTransactions())
-		if s.claimsWithLock() {
+		if s.hasOldSnapshot {
 			s.awaitUnlocked(t)
 		} else {
 			peer.sendDuplicate(t.Context(), p.request).expect(t, "409 key_in_progress") // The handler is still running.

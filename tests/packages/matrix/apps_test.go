@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -19,6 +18,9 @@ import (
 
 const proxy = "proxy"
 
+// previousFormat is what the previous release's apps expect as their last build argument, and in FORMAT.
+const previousFormat = "11"
+
 // citusApp has every fault on Citus, so it starts first. It is the app that needs the least CPU.
 const citusApp = "go"
 
@@ -27,20 +29,12 @@ var (
 	apps  = slices.Concat(shops, pages)
 )
 
-type release struct {
-	name, commit string
-	format       int
-}
+// release is a version of the packages, their apps and the proxy.
+type release struct{ name, commit string }
 
 var (
-	current      = release{"current", "", 11}
-	jobsRelease  = release{"0.6.0", clientapps.JobsRelease, 6}
-	notesRelease = release{"0.7.0", clientapps.NotesRelease, 7}
-	releases     = []release{
-		{"0.4.0", clientapps.RowRelease, 4}, {"0.5.0", clientapps.LockRelease, 5}, jobsRelease, notesRelease,
-		{"0.8.0", clientapps.PagesRelease, 8}, {"0.9.0", clientapps.HeldRelease, 9},
-		{"0.10.0", clientapps.FailoverRelease, 10},
-	}
+	current  = release{name: "current"}
+	previous = release{"previous", clientapps.PreviousRelease}
 )
 
 // variant is ENTRY-FORM, optionally followed by +DETAIL. An example is route-transaction+write-first.
@@ -67,14 +61,11 @@ func addDetails(variants []variant, details ...variant) (detailed []variant) {
 
 func (v variant) has(part string) bool { return strings.Contains(string(v), part) }
 
-func (v variant) existsIn(app string, r release) bool {
+func (v variant) existsIn(app string) bool {
 	if isPage(app) {
 		return v.has("route-transaction") && v.has("-recovers") != strings.HasSuffix(app, noRecovers)
 	}
-	if app == proxy {
-		return v.has("route-default") || v.has("route-recovers")
-	}
-	return !v.has("job-") || r.format >= jobsRelease.format
+	return app != proxy || v.has("route-default") || v.has("route-recovers")
 }
 
 func (c cell) formatPath() string {
@@ -100,15 +91,17 @@ func readFile(t *testing.T, path string) string {
 	return string(content)
 }
 
-// findPackages returns the release's folder "clients".
-func (r release) findPackages(t *testing.T) string {
+// findSources returns the root folder of the release's sources.
+func (r release) findSources(t *testing.T) string {
 	if r == current {
-		return findRoot(t) + "/clients"
+		return findRoot(t)
 	}
 	root, err := clientapps.ExtractCommit(t.Context(), findRoot(t), r.commit)
 	require.NoError(t, err)
-	return root + "/clients"
+	return root
 }
+
+func (r release) findPackages(t *testing.T) string { return r.findSources(t) + "/clients" }
 
 // builder builds each app once for each release.
 type builder struct {
@@ -131,7 +124,7 @@ func (b *builder) build(t *testing.T, app string, r release) string {
 			b.programs[name] = buildPage(t, dir, app, r)
 		default:
 			script := "tests/packages/matrix/apps/" + app + "/build.sh"
-			_, err = process.Run(t.Context(), findRoot(t), script, r.findPackages(t), dir, strconv.Itoa(r.format))
+			_, err = process.Run(t.Context(), r.findSources(t), script, r.findPackages(t), dir, previousFormat)
 			require.NoError(t, err)
 			b.programs[name] = dir + "/run"
 		}
@@ -143,11 +136,7 @@ func buildProxy(t *testing.T, dir string, r release) string {
 	var err error
 	switch built := os.Getenv("PAYONCE_TEST_PROGRAM"); {
 	case r != current:
-		i := slices.IndexFunc(upgrade.Releases, func(u upgrade.Release) bool {
-			return strings.HasPrefix(u.Commit, r.commit)
-		})
-		require.GreaterOrEqual(t, i, 0, "%s is not in upgrade.Releases", r.name)
-		dir, err = upgrade.Releases[i].Build(t.Context())
+		dir, err = upgrade.Releases[len(upgrade.Releases)-1].Build(t.Context())
 	case built != "":
 		return built
 	default:

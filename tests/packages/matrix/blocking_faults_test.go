@@ -21,11 +21,6 @@ func (r *round) holdAtFullPool(prefix string) (free func()) {
 
 // cancelWaitingThread lets the app's request timeout pass while `def` handlers wait for the pool, and then frees it.
 func cancelWaitingThread(r *round) {
-	// In earlier releases, these handlers keep their connections until the next garbage collection, so a later fault
-	// could not fill that process's pool.
-	if r.deployment.first != current {
-		r.t.Cleanup(r.first.kill)
-	}
 	r.fillPoolAt("/def/occupy")() // Open the connections before the timeout starts.
 	for _, b := range r.buyers {
 		b.header.Set("X-Timeout", "12")

@@ -35,8 +35,6 @@ type buyer struct {
 	cell
 	order, key, path string
 	header           http.Header
-	// keepsDownstreamKey makes the checkout send its provider the identifier that it sent before it had a note.
-	keepsDownstreamKey bool
 	// isSoldOut means that the harness has removed the product's stock.
 	isSoldOut bool
 	// visits counts the charges and look-ups that have reached the provider.
@@ -68,7 +66,7 @@ func (b *buyer) send(ctx context.Context, to *instance) string {
 	if isPage(b.app) {
 		body, summarize = fmt.Sprintf(`{"card":%q}`, b.order), b.summarizePage
 	} else if b.usesCheckout() {
-		body = fmt.Sprintf(`{"order_id":%q,"use_reference":%t}`, b.order, !b.keepsDownstreamKey)
+		body = fmt.Sprintf(`{"order_id":%q,"use_reference":true}`, b.order)
 	}
 	got := apiclient.Client{URL: to.URL(), Header: b.header, HTTP: client}.Post(ctx, b.path, b.key, body)
 	response := summarize(got)

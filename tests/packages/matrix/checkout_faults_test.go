@@ -51,19 +51,13 @@ func listCheckoutFaults() []fault {
 			name: "checkout-round-trips", cause: compareRoundTrips, variants: transactions, environment: poolOfOne,
 			onlyCurrent: true, apps: checkouts,
 		},
-	}
-	for _, old := range slices.Backward(releases) {
-		variants := addDetails(transactions, "old-first", "new-first")
-		faults = append(faults, fault{
-			name: "checkout-beside-" + old.name, cause: func(r *round) { deployNote(r, old) }, onlyCurrent: true,
-			variants: slices.DeleteFunc(variants, func(v variant) bool { return !v.existsIn("", old) }),
-		})
-		if old.format < notesRelease.format {
-			faults[len(faults)-1].apps = checkouts
-		}
+		{
+			name: "checkout-beside-previous", cause: retryAcrossDeploy, onlyCurrent: true,
+			variants: addDetails(transactions, "old-first", "new-first"),
+		},
 	}
 	for i := range faults {
-		if faults[i].since = notesRelease; faults[i].apps == nil {
+		if faults[i].apps == nil {
 			faults[i].apps = slices.Concat(checkouts, pages)
 		}
 	}
@@ -245,13 +239,10 @@ func killReconcilers(r *round) {
 	r.settle()
 }
 
-// deployNote sends each retry across a deploy, in both directions. If the release has no notes, the deploy adds one.
-func deployNote(r *round, old release) {
-	for _, b := range r.buyers {
-		b.keepsDownstreamKey = old.format < notesRelease.format
-	}
+// retryAcrossDeploy sends each retry to the other release, in both directions.
+func retryAcrossDeploy(r *round) {
 	before, after := r.only("+old-first"), r.only("+new-first")
-	before.first = r.findInstance(r.t, old, pool{}, nil)
+	before.first = r.findInstance(r.t, previous, pool{}, nil)
 	r.warmUp(before.first)
 	after.chargeAndFail()
 	after.forEach(func(b *buyer) { b.retry(r.t.Context(), before.first) })

@@ -16,10 +16,8 @@ type fault struct {
 	citus bool
 	// ownServer gives the fault a PostgreSQL server that no other app uses.
 	ownServer bool
-	// onlyCurrent marks the faults that need what no release has.
+	// onlyCurrent marks the faults that start the previous release themselves.
 	onlyCurrent bool
-	// since, if set, is the first release that has what the fault needs.
-	since release
 	// apps, lists the apps that have the fault. The default is all shops.
 	apps []string
 }
@@ -63,7 +61,6 @@ func listFaults() []fault {
 		},
 		{
 			name: "renewal-fails", cause: refuseRenewals, variants: []variant{"route-transaction", "job-transaction"},
-			since: notesRelease,
 		},
 		{name: "full-pool", cause: fillPoolDuringCharge, variants: transactions, short: true},
 		{name: "full-pool-timeout", cause: timeOutAtFullPool, variants: transactions[:2], apps: []string{"fastapi"}},

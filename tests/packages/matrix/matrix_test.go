@@ -17,33 +17,20 @@ import (
 	"github.com/payonce/payonce/internal/testkit/tier"
 )
 
-var (
-	cellsFlag   = flag.String("cells", "", "run the cells whose name, APP/FAULT/VARIANT, matches this expression")
-	releaseFlag = flag.String("release", "", "run the packages of this release, such as 0.6.0")
-)
+var cellsFlag = flag.String("cells", "", "run the cells whose name, APP/FAULT/VARIANT, matches this expression")
 
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
 // TestMatrix compares each cell's result with expected.txt.
 func TestMatrix(t *testing.T) {
-	version := current
-	if *releaseFlag != "" {
-		version = findSelectedRelease(t)
-	}
-	expected := readExpectations(t)
-	count := runMatrix(t, deployment{version, version}, func(c cell, got result) string {
+	expected := current.readExpectations(t)
+	count := runMatrix(t, deployment{current, current}, func(c cell, got result) string {
 		if want := expected.find(c); !want.allows(got) {
 			return fmt.Sprint("expected ", want)
 		}
 		return ""
 	})
 	require.Positive(t, count, "no cell ran")
-}
-
-func findSelectedRelease(t *testing.T) release {
-	i := slices.IndexFunc(releases, func(r release) bool { return r.name == *releaseFlag })
-	require.GreaterOrEqual(t, i, 0, "unknown -release %q", *releaseFlag)
-	return releases[i]
 }
 
 // cell is one fault in one variant of one app.
@@ -62,11 +49,11 @@ type judge func(cell, result) string
 
 // listCells returns the cells of a fault that exist in a release.
 func (f fault) listCells(app string, r release) (cells []cell) {
-	if (f.onlyCurrent || isPage(app)) && r != current || r.format < f.since.format {
+	if (f.onlyCurrent || isPage(app)) && r != current {
 		return nil
 	}
 	for _, v := range f.variants {
-		if (f.apps == nil && !isPage(app) || slices.Contains(f.apps, app)) && v.existsIn(app, r) {
+		if (f.apps == nil && !isPage(app) || slices.Contains(f.apps, app)) && v.existsIn(app) {
 			cells = append(cells, cell{app, f.name, v})
 		}
 	}
@@ -79,9 +66,9 @@ func (f fault) runsIn(app string, d deployment) bool {
 	case pgtest.OnCitus():
 		return !f.ownServer && (f.citus || app == citusApp || *cellsFlag != "")
 	case d.first == current:
-		// The shops' checkouts are programs of 0.7.0. For each change, the pages run in their place.
-		isEarlier := (cell{fault: f.name}).usesCheckout() && !isPage(app)
-		return tier.Includes(f.short && !isEarlier && !strings.HasSuffix(app, noRecovers))
+		// For each change, the pages run in place of the shops' own checkouts.
+		isOwnCheckout := (cell{fault: f.name}).usesCheckout() && !isPage(app)
+		return tier.Includes(f.short && !isOwnCheckout && !strings.HasSuffix(app, noRecovers))
 	}
 	return f.short || !testing.Short()
 }

@@ -7,11 +7,10 @@ func listPoolFaults() []fault {
 	return []fault{
 		{
 			name: "slow-new-pool", cause: workForThreeLeases, variants: writeFirst[:1], apps: []string{"go", "spring"},
-			environment: environment{pool: pool{size: 1, isNew: true}}, since: notesRelease,
+			environment: environment{pool: pool{size: 1, isNew: true}},
 		},
 		{
 			name: "request-timeout", cause: timeOutAtFullPool, variants: transactions[:2], apps: []string{"express"},
-			since: notesRelease,
 		},
 	}
 }

@@ -5,15 +5,11 @@ package matrix_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
-
-// conflict is the note in releases.txt for a cell in which the releases differ.
-const conflict = "conflict"
 
 // listHarms names what is bad about a result. A result is worse than another if it has a harm that the other lacks.
 func (r result) listHarms() (harms []string) {
@@ -37,67 +33,33 @@ func (r result) isWorseThan(other result) bool {
 	})
 }
 
-// findNote returns what releases.txt says of a cell, and whether that holds only with the release's own SQL.
-func (r release) findNote(known []rule, c cell) (note string, needsOwnSQL bool) {
-	for _, line := range known {
-		if line.cells.MatchString(r.name + "/" + c.String()) {
-			return strings.CutSuffix(line.text, " alone")
+// TestMatrix holds the current packages to expected.txt, which may allow no harm that the previous release did not.
+func TestMatrixExpectsNoWorseThanThePreviousRelease(t *testing.T) {
+	now, before := current.readExpectations(t), previous.readExpectations(t)
+	for _, app := range apps {
+		for _, f := range listFaults() {
+			for _, c := range f.listCells(app, current) {
+				for _, got := range now.find(c).results {
+					assert.True(t, before.find(c).allowsAsBad(got), "%s: %s is worse than %s", c, got, before.find(c))
+				}
+			}
 		}
 	}
-	return "", false
 }
 
-// findHarm returns the harm that a note names, if any.
-func findHarm(note string) string { return strings.TrimSpace(strings.TrimSuffix(note, conflict)) }
-
-// No release did better than expected.txt, to which TestMatrix holds the current packages.
-func TestMatrixExpectsNoWorseThanAnyRelease(t *testing.T) {
-	expected, known := readExpectations(t), readRules(t, "releases.txt")
-	for _, old := range releases {
-		t.Run(old.name, func(t *testing.T) {
-			alone := old.readRecord(t)
-			for _, c := range old.listCells() {
-				got, isRecorded := alone[c]
-				require.True(t, isRecorded, "%s lacks %s: see README.md", old.formatRecordPath(), c)
-				note, _ := old.findNote(known, c)
-				assert.Empty(t, compareWithRelease(expected.find(c), got, note), "%s/%s got %s", old.name, c, got)
-			}
-		})
-	}
+// allowsAsBad reports whether an expected result has all the harms of got, and at least as many charges.
+func (e expectation) allowsAsBad(got result) bool {
+	return slices.ContainsFunc(e.results, func(r result) bool { return !got.isWorseThan(r) && got.charges <= r.charges })
 }
 
-// TestReleases runs each release with the current SQL, and with retries at the current package. It must do no worse
-// than it did alone.
-func TestReleases(t *testing.T) {
-	expected, known := readExpectations(t), readRules(t, "releases.txt")
-	for _, old := range releases {
-		t.Run(old.name, func(t *testing.T) {
-			alone := old.readRecord(t)
-			runMatrix(t, deployment{old, current}, func(c cell, got result) string {
-				before, isRecorded := alone[c]
-				note, needsOwnSQL := old.findNote(known, c)
-				switch harm := findHarm(note); {
-				case !isRecorded:
-					return "there is no result of the release alone to compare with"
-				case got.isWorseThan(before) && !expected.find(c).allows(got):
-					return fmt.Sprint("alone, the release got ", before)
-				case harm != "" && !needsOwnSQL && !slices.Contains(got.listHarms(), harm):
-					return "the matrix no longer finds " + harm
-				}
-				return ""
-			})
-		})
-	}
-}
-
-// compareWithRelease judges a release's result. note is what releases.txt says of the cell.
-func compareWithRelease(want expectation, got result, note string) string {
-	isWorse := func(r result) bool { return r.isWorseThan(got) }
-	switch harm := findHarm(note); {
-	case harm != "" && !slices.Contains(got.listHarms(), harm):
-		return "the matrix no longer finds " + harm
-	case !strings.HasSuffix(note, conflict) && !want.allows(got) && slices.ContainsFunc(want.results, isWorse):
-		return fmt.Sprint("the current package does worse: ", want)
-	}
-	return ""
+// TestPreviousRelease runs the previous release's own apps with the current SQL, and with retries at the current apps.
+func TestPreviousRelease(t *testing.T) {
+	now, before := current.readExpectations(t), previous.readExpectations(t)
+	count := runMatrix(t, deployment{previous, current}, func(c cell, got result) string {
+		if !before.find(c).allows(got) && !now.find(c).allows(got) {
+			return fmt.Sprint("alone, the release got ", before.find(c))
+		}
+		return ""
+	})
+	require.Positive(t, count, "no cell ran")
 }

@@ -61,8 +61,9 @@ func (e expectation) String() string { return e.text }
 
 type expectations []expectation
 
-func readExpectations(t *testing.T) (all expectations) {
-	for _, line := range readRules(t, "expected.txt") {
+// readExpectations returns the results to which the release's own tests hold it.
+func (r release) readExpectations(t *testing.T) (all expectations) {
+	for _, line := range readRules(t, r.findSources(t)+"/tests/packages/matrix/expected.txt") {
 		e := expectation{rule: line}
 		for text := range strings.SplitSeq(line.text, " or ") {
 			e.results = append(e.results, parseResult(t, text))
@@ -78,7 +79,7 @@ func (all expectations) find(c cell) expectation {
 }
 
 func TestMatrixHasACellForEachExpectation(t *testing.T) {
-	all, used := readExpectations(t), map[rule]bool{}
+	all, used := current.readExpectations(t), map[rule]bool{}
 	for _, app := range apps {
 		for _, f := range listFaults() {
 			for _, c := range f.listCells(app, current) {

@@ -83,7 +83,7 @@ func (r *round) warmUp(i *instance) {
 	for try := 0; !i.isWarm && try < 8; try++ {
 		var hasFailed atomic.Bool
 		var running sync.WaitGroup
-		for _, c := range listPlainCells(r.app, i.release, variants) {
+		for _, c := range listPlainCells(r.app, variants) {
 			running.Go(func() {
 				if r.prepareBuyer(c, i).send(r.t.Context(), i) != done {
 					hasFailed.Store(true)
@@ -96,10 +96,10 @@ func (r *round) warmUp(i *instance) {
 	}
 }
 
-// listPlainCells returns the cells without a fault that an app has in a release.
-func listPlainCells(app string, r release, variants []variant) (cells []cell) {
+// listPlainCells returns the cells without a fault that an app has.
+func listPlainCells(app string, variants []variant) (cells []cell) {
 	for _, v := range variants {
-		if v.existsIn(app, r) {
+		if v.existsIn(app) {
 			cells = append(cells, cell{app: app, variant: v})
 		}
 	}

@@ -8,14 +8,14 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// compareRoundTrips checks that a quick success costs no more than on 0.6.0, which has neither renewals nor notes.
+// compareRoundTrips checks that a quick success costs no more than on the previous release.
 // It needs a pool of one, because drivers spend round trips on preparing statements for each connection.
 func compareRoundTrips(r *round) {
-	old := r.findInstance(r.t, jobsRelease, r.environment.pool, nil)
+	old := r.findInstance(r.t, previous, r.environment.pool, nil)
 	r.warmUp(old)
 	for _, b := range r.buyers {
 		before, now := r.measure(b.cell, old), r.measure(b.cell, r.first)
-		r.t.Logf("%s: %+v, and on %s %+v", b.cell, now, jobsRelease.name, before)
+		r.t.Logf("%s: %+v, and on %s %+v", b.cell, now, previous.name, before)
 		assert.LessOrEqual(r.t, now.trips, before.trips, b.cell)
 		assert.LessOrEqual(r.t, now.commits, before.commits, b.cell)
 		b.retry(r.t.Context(), r.first)

@@ -89,7 +89,7 @@ func openShop(t *testing.T, app string, d deployment, server *pgtest.Instance, b
 		}
 	})
 	if app == proxy {
-		upstream := s.startProcess(t, []string{b.build(t, "go", d.second)}, d.second, pool{}, s.db.AppURL)
+		upstream := s.startProcess(t, []string{b.build(t, "go", d.second)}, pool{}, s.db.AppURL)
 		t.Cleanup(upstream.Kill)
 		s.upstream = upstream.URL()
 	}
@@ -119,10 +119,8 @@ func (s *shop) install(t *testing.T) {
 		_, err = s.admin.Exec(t.Context(), script)
 		require.NoError(t, err)
 	}
-	if s.deployment.second.format >= notesRelease.format {
-		_, err = s.admin.Exec(t.Context(), "SELECT guard.grant_access('payonce_test_app', 'reconciler')")
-		require.NoError(t, err)
-	}
+	_, err = s.admin.Exec(t.Context(), "SELECT guard.grant_access('payonce_test_app', 'reconciler')")
+	require.NoError(t, err)
 }
 
 // findInstance returns a running process other than except, and starts one if there is none.
@@ -151,7 +149,7 @@ func (s *shop) findInstance(t *testing.T, r release, p pool, except *instance) *
 		command = append(command,
 			"proxy", "--upstream", s.upstream, "--routes", "apps/proxy.yaml", "--database-url", database.String())
 	}
-	i.Server = s.startProcess(t, command, r, p, database.String())
+	i.Server = s.startProcess(t, command, p, database.String())
 	s.instances = append(s.instances, i)
 	if p != (pool{}) {
 		t.Cleanup(i.kill)
@@ -159,14 +157,14 @@ func (s *shop) findInstance(t *testing.T, r release, p pool, except *instance) *
 	return i
 }
 
-func (s *shop) startProcess(t *testing.T, command []string, r release, p pool, databaseURL string) *process.Server {
+func (s *shop) startProcess(t *testing.T, command []string, p pool, databaseURL string) *process.Server {
 	address, err := freeport.Address(t.Context())
 	require.NoError(t, err)
 	_, port, _ := net.SplitHostPort(address)
 	server := &process.Server{Command: command, Listen: address, LogFile: s.logFile, StartTimeout: 5 * time.Minute}
 	server.Env = append(os.Environ(), "PORT="+port, "PAYONCE_LISTEN="+address, "NO_PROXY=127.0.0.1",
 		"DATABASE_URL="+databaseURL, "PROVIDER="+s.provider,
-		fmt.Sprint("POOL_SIZE=", cmp.Or(p.size, poolSize)), fmt.Sprint("FORMAT=", r.format))
+		fmt.Sprint("POOL_SIZE=", cmp.Or(p.size, poolSize)), "FORMAT="+previousFormat)
 	if p.isPooled {
 		server.Env = append(server.Env, "POOLER=1")
 	}
