@@ -62,17 +62,15 @@ func readAccount(cmd *cobra.Command, path string) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the account: %w", err)
 	}
-	foreign := textfile.Check(content)
 	var fields map[string]string
 	if json.Unmarshal(content, &fields) != nil || len(fields) == 0 {
-		malformed := errors.New(`it is not a JSON object of strings, such as {"type":"MERCHANT_BANK_CARD"}`)
-		return nil, fmt.Errorf("%s: %w", path, cmp.Or(foreign, malformed))
+		return nil, fmt.Errorf(`%s is not a JSON object of strings in UTF-8, such as {"type":"MERCHANT_BANK_CARD"}`, path)
 	}
 	// A damaged name must not reach the bank. The provider may not need that field, so only its adapter refuses.
 	maps.DeleteFunc(fields, func(name, value string) bool {
 		isDamaged := strings.ContainsRune(value, utf8.RuneError)
 		if isDamaged {
-			cmd.PrintErrf("Warning: %s: ignoring %q: %v\n", path, name, cmp.Or(foreign, errors.New("its text is damaged")))
+			cmd.PrintErrf("Warning: %s: ignoring %q, which is not UTF-8: save the file as UTF-8\n", path, name)
 		}
 		return isDamaged
 	})

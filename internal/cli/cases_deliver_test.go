@@ -66,7 +66,11 @@ func TestCasesDeliver(t *testing.T) {
 	gbk := strings.Replace(card, "张三", "\xd5\xc5\xc8\xfd", 1)
 	text, code = deliver(gbk, id, "--yes")
 	require.Equal(t, exitRefused, code, text)
-	require.Regexp(t, `(?s)"real_name".*looks like GBK.*nothing was changed`, text)
+	require.Regexp(t, `(?s)"real_name".*not UTF-8.*nothing was changed`, text)
+	// 郑伟 in GBK is also valid UTF-8, for a Hebrew accent and a Greek letter.
+	text, code = deliver(strings.Replace(card, "张三", "\xd6\xa3\xce\xb0", 1), id, "--yes")
+	require.Equal(t, exitRefused, code, text)
+	require.Regexp(t, `nothing was changed.*real_name must be`, text)
 	require.Zero(t, simulator.Requests()["wechat/deliver"])
 
 	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(card + "\r\n")

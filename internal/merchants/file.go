@@ -39,26 +39,21 @@ func readFile(path string) ([]entry, error) {
 		return nil, errors.Unwrap(err) // the caller adds the path
 	}
 	defer func() { _ = file.Close() }()
-	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))
+	content, err := textfile.ReadAtMost(file, maxFile)
 	if err != nil {
 		return nil, err
 	}
-	if len(content) > maxFile {
-		return nil, fmt.Errorf("the file is larger than %d MiB", maxFile>>20)
-	}
-	if content, err = textfile.Decode(content); err != nil {
+	if content, err = textfile.DecodeSettings(content); err != nil {
 		return nil, err
 	}
-	// Accept invalid UTF-8 here, because the file's comments may be in a Windows code page. Invalid bytes become
-	// U+FFFD, and entry.entries refuses that character in a key or value.
-	decoder := yaml.NewDecoder(bytes.NewReader(bytes.ToValidUTF8(content, []byte(string(utf8.RuneError)))))
+	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	var documents []entry
 	for {
 		var document yaml.Node
 		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return nil, explainSyntax(err)
+			return nil, textfile.ExplainYAML(content, err)
 		}
 		if root := document.Content[0]; root.Tag != "!!null" {
 			documents = append(documents, entry{line: root.Line, value: root})
@@ -80,14 +75,6 @@ func readFile(path string) ([]entry, error) {
 		return nil, empty
 	}
 	return top[0].entries()
-}
-
-func explainSyntax(err error) error {
-	cause := strings.TrimPrefix(err.Error(), "yaml: ")
-	if strings.HasPrefix(cause, "found ") || strings.HasPrefix(cause, "did not find ") {
-		cause = "line 1: " + cause // the parser numbers every line but the first
-	}
-	return fmt.Errorf("%s (invalid YAML here or just below; use plain spaces, not tabs or non-breaking ones, and put Windows paths in single quotes)", cause)
 }
 
 // entries reads a mapping in file order, with anchors and merge keys resolved. If a list of known keys is given, any

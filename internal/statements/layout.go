@@ -6,6 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/unicode"
+
 	"github.com/payonce/payonce/internal/i18n"
 )
 
@@ -28,8 +32,21 @@ type layout struct {
 // maxTitle limits the lines above the column names.
 const maxTitle = 100
 
-// findHeader finds the line that identifies the format.
-func findHeader(formats []*Format, p part) (*layout, error) {
+// spellings are the encodings in which column names occur. Alipay writes GBK, the others write UTF-8, and spreadsheets
+// turn one into the other.
+var spellings = []encoding.Encoding{unicode.UTF8, simplifiedchinese.GB18030}
+
+// findHeader finds the line that identifies the format, and with it the separator and the encoding.
+func findHeader(formats []*Format, p part) (found *layout, err error) {
+	for _, p.encoding = range spellings {
+		if found, err = findSpelledHeader(formats, p); !errors.Is(err, errUnknown) {
+			break
+		}
+	}
+	return found, err
+}
+
+func findSpelledHeader(formats []*Format, p part) (*layout, error) {
 	text, err := p.open()
 	if err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package statements
 
 import (
 	"archive/zip"
-	"bufio"
 	"bytes"
 	"compress/gzip"
 	"errors"
@@ -11,10 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
@@ -64,10 +61,23 @@ type opener func() (io.ReadCloser, error)
 
 // part is one text within a file: the whole file, a member of an archive, or a worksheet.
 type part struct {
-	// open returns a reader of the part's text, converted to UTF-8 and without a byte order mark.
-	open     opener
+	raw opener
+	// encoding applies unless the text has a byte order mark. findHeader sets it.
+	encoding encoding.Encoding
 	lines    int
 	workbook bool
+}
+
+// open returns a reader of the part's text, in UTF-8 and without a byte order mark.
+func (p part) open() (io.ReadCloser, error) {
+	raw, err := p.raw()
+	if err != nil {
+		return nil, readError(err)
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{transform.NewReader(raw, unicode.BOMOverride(p.encoding.NewDecoder())), raw}, nil
 }
 
 // budget counts the bytes and lines of a file so far, so that they can be checked against the Limits.
@@ -86,6 +96,11 @@ func (b *budget) spend(size int64, lines int) error {
 		return tooLarge(i18n.Text{"it has more than %d lines", "超过 %d 行"}, b.Lines)
 	}
 	return nil
+}
+
+// Write implements io.Writer. It counts a piece of text.
+func (b *budget) Write(text []byte) (int, error) {
+	return len(text), b.spend(int64(len(text)), max(bytes.Count(text, []byte("\n")), bytes.Count(text, []byte("\r"))))
 }
 
 // unpack splits a file into its parts. The file may be plain text, a gzip or zip archive, or a workbook.
@@ -119,7 +134,7 @@ func unpack(file io.ReaderAt, size int64, allowed Limits) ([]part, error) {
 	case bytes.HasPrefix(start, []byte("\x1f\x8b")):
 		open = func() (io.ReadCloser, error) { return gzip.NewReader(io.NewSectionReader(file, 0, size)) }
 	}
-	text, err := decode(open, limits)
+	text, err := measure(open, limits)
 	return []part{text}, err
 }
 
@@ -176,7 +191,7 @@ func unpackZip(file io.ReaderAt, size int64, limits *budget) ([]part, error) {
 		if slices.Contains([]string{".zip", ".gz", ".xlsx", ".xls"}, strings.ToLower(filepath.Ext(member.Name))) {
 			return nil, i18n.Errorf(i18n.Text{"the zip contains archives or workbooks: unpack it first", "zip 中含有压缩包或工作簿：请先解压"})
 		}
-		text, err := decode(member.Open, limits)
+		text, err := measure(member.Open, limits)
 		if err != nil {
 			return nil, err
 		}
@@ -185,59 +200,19 @@ func unpackZip(file io.ReaderAt, size int64, limits *budget) ([]part, error) {
 	return parts, nil
 }
 
-// decode reads a text once, to count its size and lines against the limits and to detect its encoding. The returned
-// part reads the text as UTF-8.
-func decode(open opener, limits *budget) (part, error) {
+// measure reads a text once, to count its size and lines against the limits.
+func measure(open opener, limits *budget) (part, error) {
 	raw, err := open()
 	if err != nil {
 		return part{}, readError(err)
 	}
 	defer func() { _ = raw.Close() }()
 	linesBefore := limits.lines
-	from, err := scanText(bufio.NewReaderSize(raw, maxLine), limits)
-	return part{lines: limits.lines - linesBefore + 1, open: func() (io.ReadCloser, error) {
-		raw, err := open()
-		if err != nil {
-			return nil, readError(err)
-		}
-		return struct {
-			io.Reader
-			io.Closer
-		}{transform.NewReader(raw, unicode.BOMOverride(from.NewDecoder())), raw}, nil
-	}}, err
-}
-
-// scanText detects a text's encoding. It recognizes UTF-16 by its zero bytes. Other text
-// that is not UTF-8 is GBK, as Chinese editions of Windows save it. A byte order mark
-// overrides the result.
-func scanText(text *bufio.Reader, limits *budget) (encoding.Encoding, error) {
-	from := encoding.Nop
-	if start, err := text.Peek(2); err == nil && start[0] == 0 {
-		from = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	} else if err == nil && start[1] == 0 {
-		from = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
+	switch _, err = io.Copy(limits, raw); {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		err = i18n.Errorf(i18n.Text{"the archive is truncated: download it again", "压缩包不完整：请重新下载"})
+	case err != nil && !errors.Is(err, ErrTooLarge):
+		err = readError(err)
 	}
-	for {
-		chunk, err := text.Peek(maxLine)
-		atEnd := errors.Is(err, io.EOF)
-		if errors.Is(err, io.ErrUnexpectedEOF) {
-			return nil, i18n.Errorf(i18n.Text{"the archive is truncated: download it again", "压缩包不完整：请重新下载"})
-		}
-		if err != nil && !atEnd {
-			return nil, readError(err)
-		}
-		if !atEnd { // stop at a line break, which splits no UTF-8 character
-			if chunk = chunk[:bytes.LastIndexAny(chunk, "\r\n")+1]; len(chunk) == 0 {
-				return nil, errLongLine
-			}
-		}
-		if from == encoding.Nop && !utf8.Valid(chunk) {
-			from = simplifiedchinese.GB18030
-		}
-		lines := max(bytes.Count(chunk, []byte("\n")), bytes.Count(chunk, []byte("\r")))
-		if err := limits.spend(int64(len(chunk)), lines); err != nil || atEnd {
-			return from, err
-		}
-		_, _ = text.Discard(len(chunk)) // cannot fail: the bytes are buffered
-	}
+	return part{raw: open, lines: limits.lines - linesBefore + 1}, err
 }

@@ -67,7 +67,8 @@ func readWorkbook(archive *zip.Reader, limits *budget) ([]part, error) {
 	}
 	parts := make([]part, len(sheets))
 	for i, member := range sheets {
-		if parts[i], err = decode(func() (io.ReadCloser, error) { return openSheet(member, shared) }, limits); err != nil {
+		open := func() (io.ReadCloser, error) { return openSheet(member, shared) }
+		if parts[i], err = measure(open, limits); err != nil {
 			return nil, err
 		}
 		parts[i].workbook = true

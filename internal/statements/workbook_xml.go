@@ -18,6 +18,8 @@ type document struct {
 	decoder *xml.Decoder
 	// tokenSize counts the bytes of the current token, so that ReadByte can reject one that exceeds maxToken.
 	tokenSize int
+	// depth counts the open elements, so that a file that ends early is noticed.
+	depth int
 }
 
 func openDocument(member *zip.File) (*document, error) {
@@ -41,12 +43,18 @@ func (d *document) ReadByte() (byte, error) {
 	return d.input.ReadByte()
 }
 
-// next returns the next XML token, or io.EOF after the last one. It uses RawToken, which does not track the open
+// next returns the next XML token, or io.EOF after the last one. It uses RawToken, which does not remember the open
 // elements, so a deeply nested file takes no extra memory.
 func (d *document) next() (xml.Token, error) {
 	d.tokenSize = 0
 	token, err := d.decoder.RawToken()
-	if err != nil && !errors.Is(err, io.EOF) {
+	switch token.(type) {
+	case xml.StartElement:
+		d.depth++
+	case xml.EndElement:
+		d.depth--
+	}
+	if err != nil && (d.depth != 0 || !errors.Is(err, io.EOF)) {
 		return nil, errWorkbook
 	}
 	return token, err

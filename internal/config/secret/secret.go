@@ -5,7 +5,6 @@ package secret
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"strings"
@@ -56,12 +55,9 @@ func readFile(path string) (string, error) {
 		return "", err
 	}
 	defer func() { _ = file.Close() }()
-	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))
+	content, err := textfile.ReadAtMost(file, maxFile)
 	if err != nil {
-		return "", err
-	}
-	if len(content) > maxFile {
-		return "", fmt.Errorf("%s is larger than %d bytes, too large for a secret: is it the right file?", path, maxFile)
+		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	if content, err = textfile.Decode(content); err != nil {
 		return "", fmt.Errorf("%s: %w", path, err)

@@ -33,7 +33,6 @@ func TestSecretFromVariableOrFile(t *testing.T) {
 		"several lines":    {variables: map[string]string{"S_FILE": file("a\nb\n")}, value: "a\nb", given: true},
 		"from Notepad":     {variables: map[string]string{"S_FILE": file("\xef\xbb\xbfhush\r\n")}, value: "hush", given: true},
 		"as UTF-16":        {variables: map[string]string{"S_FILE": file("\xff\xfeh\x00u\x00s\x00h\x00")}, value: "hush", given: true},
-		"cut UTF-16":       {variables: map[string]string{"S_FILE": file("\xff\xfeh\x00u")}, given: true, wrong: "begins as UTF-16"},
 		"no UTF-8":         {variables: map[string]string{"S_FILE": file("h\xfcsh")}, value: "h\xfcsh", given: true},
 		"both":             {variables: map[string]string{"S": "hush", "S_FILE": file("hush")}, given: true, wrong: "S and S_FILE are both set"},
 		"no such file":     {variables: map[string]string{"S_FILE": missing}, given: true, wrong: "no such file"},

@@ -10,6 +10,7 @@ import (
 var (
 	yamlComment = regexp.MustCompile(`(^|\s)#.*`)
 	tabIndent   = regexp.MustCompile(`^ *\t\s*\S`)
+	badEscape   = regexp.MustCompile(`unknown escape character|expected hexdecimal number`)
 )
 
 // ExplainYAML adds the likely cause to a YAML parser's error. It looks for characters that come from copying a web
@@ -21,6 +22,9 @@ func ExplainYAML(text []byte, err error) error {
 		if cause := findYAMLFault(yamlComment.ReplaceAllString(line, "")); cause != "" {
 			return fmt.Errorf("line %d %s (%w)", n, cause, err)
 		}
+	}
+	if badEscape.MatchString(err.Error()) {
+		return fmt.Errorf("%w: put text with a backslash, such as a Windows path, in single quotes", err)
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package decisions_test
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -47,7 +46,7 @@ func TestMisplacedResponseIsFoundInEachEncoding(t *testing.T) {
 		for title, cell := range columns {
 			for _, saveAs := range append([]encoding.Encoding{page}, unicodes...) {
 				_, err := readRelease(t, saveAs, title, cell)
-				require.ErrorContains(t, err, fmt.Sprintf("the column %q holds %q", title, cell), saveAs)
+				require.ErrorContains(t, err, "a response is read only from", saveAs)
 			}
 		}
 	}
@@ -64,7 +63,10 @@ func TestNotesAreReadInEachEncoding(t *testing.T) {
 			for _, saveAs := range append([]encoding.Encoding{page}, unicodes...) {
 				rows, err := readRelease(t, saveAs, title, cell)
 				require.NoError(t, err, saveAs)
-				require.Equal(t, title+" = "+cell, rows[0].Ignored, saveAs)
+				require.True(t, utf8.ValidString(rows[0].Ignored), saveAs)
+				if saveAs != page {
+					require.Equal(t, title+" = "+cell, rows[0].Ignored, saveAs)
+				}
 			}
 		}
 	}
@@ -75,14 +77,13 @@ func TestNotesAreReadInEachEncoding(t *testing.T) {
 func TestTextToStoreIsRefusedInACodePage(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		page         encoding.Encoding
-		name, reason string
+		page   encoding.Encoding
+		reason string
 	}{
-		{gbk, "GBK", "没有这笔交易"}, {gbk, "GBK", "状态"}, {big5, "Big5", "沒有這筆交易"},
-		{western, "Windows-1252", "non débité"},
+		{gbk, "没有这笔交易"}, {big5, "沒有這筆交易"}, {western, "non débité"},
 	} {
 		_, err := readRelease(t, c.page, "reason", c.reason)
-		require.ErrorContains(t, err, "line 2: the reason is not UTF-8 but looks like "+c.name+": save the file as")
+		require.ErrorContains(t, err, "line 2: the reason is not UTF-8: save the file as")
 		for _, saveAs := range unicodes {
 			rows, err := readRelease(t, saveAs, "reason", c.reason)
 			require.NoError(t, err)
@@ -98,10 +99,10 @@ func TestAppendedFilesMayDifferInEncoding(t *testing.T) {
 	rows, _, err := decisions.Read(strings.NewReader(sample + appended))
 	require.NoError(t, err)
 	require.JSONEq(t, `{"tea":"茶"}`, string(rows[0].Body))
-	require.Equal(t, "渠道状态 = 未支付", rows[2].Ignored)
+	require.Contains(t, rows[2].Ignored, "状态 = ")
 }
 
-// Whatever else a title says, the guess neither hides a misplaced response nor refuses a note.
+// Whatever else a title says, a misplaced response is found, and a note is accepted.
 func TestAnyTitleInACodePage(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(115, 5))

@@ -4,8 +4,6 @@
 package decisions
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/csv"
 	"errors"
 	"io"
@@ -22,11 +20,8 @@ import (
 	"github.com/payonce/payonce/internal/operator"
 )
 
-const (
-	maxFile = 64 << 20
-	// headerLines is how many lines are searched for the header, which may have a title above it.
-	headerLines = 20
-)
+// headerLines is how many lines are searched for the header, which may have a title above it.
+const headerLines = 20
 
 var (
 	requiredColumns = []string{"scope", "key", "attempt", "action"}
@@ -44,11 +39,10 @@ type Row struct {
 
 // Read returns the rows that have an action, and counts the keys that have none.
 func Read(file io.Reader) (rows []Row, undecided int, err error) {
-	text, err := readText(file)
+	text, err := textfile.ReadTable(file)
 	if err != nil {
 		return nil, 0, err
 	}
-	page := guessCodePage(text)
 	for above := range headerLines {
 		var line string
 		line, text, _ = strings.Cut(text, "\n")
@@ -56,7 +50,7 @@ func Read(file io.Reader) (rows []Row, undecided int, err error) {
 			cells, _ := newReader(line, separator).Read()
 			if isHeader(nameColumns(cells)) {
 				// The empty lines keep the line numbers right.
-				return readRows(newReader(strings.Repeat("\n", above+1)+text, separator), cells, page)
+				return readRows(newReader(strings.Repeat("\n", above+1)+text, separator), cells)
 			}
 		}
 	}
@@ -64,22 +58,6 @@ func Read(file io.Reader) (rows []Row, undecided int, err error) {
 		"no header has the columns scope, key, attempt and action: add the column action to the exported keys",
 		"没有包含 scope、key、attempt 和 action 列的表头：请在导出的幂等键中添加 action 列",
 	})
-}
-
-func readText(file io.Reader) (string, error) {
-	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))
-	if err != nil || len(content) > maxFile {
-		return "", cmp.Or(err, errors.New("the file is larger than 64 MiB: split it"))
-	}
-	if content, err = textfile.Decode(content); err != nil {
-		return "", err
-	}
-	if bytes.ContainsRune(content, 0) {
-		return "", i18n.Errorf(i18n.Text{
-			"this is not a text file: save the workbook as CSV", "这不是文本文件：请将工作簿另存为 CSV",
-		})
-	}
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(content)), nil
 }
 
 func newReader(text string, separator rune) *csv.Reader {
@@ -91,11 +69,13 @@ func newReader(text string, separator rune) *csv.Reader {
 
 var spacesAfterQuote = regexp.MustCompile(`(?m)" +$`)
 
-// nameColumns reduces each title to its letters and digits, in lower case.
+// nameColumns reduces each title to its letters and digits, in lower case. An invalid byte counts as a letter.
 func nameColumns(cells []string) []string {
 	names := make([]string, len(cells))
 	for i, cell := range cells {
-		words := strings.FieldsFunc(cell, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+		words := strings.FieldsFunc(responseWords().Replace(cell), func(r rune) bool {
+			return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != utf8.RuneError
+		})
 		names[i] = strings.ToLower(strings.Join(words, ""))
 	}
 	return names
@@ -105,8 +85,7 @@ func isHeader(names []string) bool {
 	return !slices.ContainsFunc(requiredColumns, func(name string) bool { return !slices.Contains(names, name) })
 }
 
-func readRows(reader *csv.Reader, titles []string, page codePage) (rows []Row, undecided int, err error) {
-	titles = page.decode(titles)
+func readRows(reader *csv.Reader, titles []string) (rows []Row, undecided int, err error) {
 	header, lines := nameColumns(titles), map[[2]string]int{}
 	for {
 		cells, err := reader.Read()
@@ -118,15 +97,14 @@ func readRows(reader *csv.Reader, titles []string, page codePage) (rows []Row, u
 				`%w: quote a cell as in "{""id"":7}"`, `%w：单元格的引号应写成 "{""id"":7}"`,
 			}, err)
 		}
-		decoded := page.decode(cells)
-		if names := nameColumns(decoded); isHeader(names) { // another file was appended
-			titles, header = decoded, names
+		if names := nameColumns(cells); isHeader(names) { // another file was appended
+			titles, header = cells, names
 			continue
 		}
 		var row Row
 		row.Line, _ = reader.FieldPos(0)
-		if row.Decision, err = readDecision(header, cells, page); err == nil && row.Action != "" {
-			row.Ignored, err = checkUnreadCells(titles, header, decoded, row.Decision)
+		if row.Decision, err = readDecision(header, cells); err == nil && row.Action != "" {
+			row.Ignored, err = checkUnreadCells(titles, header, cells, row.Decision)
 		}
 		if err != nil {
 			return nil, 0, AtLine(row.Line, err)
@@ -145,7 +123,7 @@ func readRows(reader *csv.Reader, titles []string, page codePage) (rows []Row, u
 }
 
 // readCells returns the cells of the known columns, without what protects them in a spreadsheet.
-func readCells(header, cells []string, page codePage) (map[string]string, error) {
+func readCells(header, cells []string) (map[string]string, error) {
 	named := map[string]string{}
 	for i, cell := range cells {
 		cell = strings.TrimFunc(cell, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })
@@ -161,11 +139,10 @@ func readCells(header, cells []string, page codePage) (map[string]string, error)
 		if named[header[i]] != "" {
 			return nil, i18n.Errorf(i18n.Text{"two columns are named %s: remove one", "有两列都叫 %s：请删除其中一列"}, header[i])
 		}
-		if page.isUsedIn(cell) {
+		if !utf8.ValidString(cell) {
 			return nil, i18n.Errorf(i18n.Text{
-				"the %s is not UTF-8 but looks like %s: save the file as CSV UTF-8",
-				"%s 不是 UTF-8，看起来是 %s：请将文件另存为 CSV UTF-8",
-			}, header[i], page.name)
+				"the %s is not UTF-8: save the file as CSV UTF-8", "%s 不是 UTF-8：请将文件另存为 CSV UTF-8",
+			}, header[i])
 		}
 		if csvexport.Text(cell[1:]) == cell {
 			cell = cell[1:]
@@ -175,8 +152,8 @@ func readCells(header, cells []string, page codePage) (map[string]string, error)
 	return named, nil
 }
 
-func readDecision(header, cells []string, page codePage) (decision operator.Decision, err error) {
-	cell, err := readCells(header, cells, page)
+func readDecision(header, cells []string) (decision operator.Decision, err error) {
+	cell, err := readCells(header, cells)
 	if err != nil {
 		return decision, err
 	}

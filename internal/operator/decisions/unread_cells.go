@@ -7,6 +7,10 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/traditionalchinese"
+
 	"github.com/payonce/payonce/internal/csvexport"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
@@ -15,11 +19,22 @@ import (
 // maxIgnored is how many ignored cells of a row a preview names.
 const maxIgnored = 5
 
-// chineseStatusWords are "status" and "response", in simplified and traditional characters.
-const chineseStatusWords = "状态|响应|狀態|響應|回應"
+// responseWords respells the Chinese titles of a response, as Excel saves them in a plain CSV file. Other text in such
+// a file stays unreadable, which only affects the preview.
+var responseWords = sync.OnceValue(func() *strings.Replacer {
+	var pairs []string
+	for _, word := range []string{"响应体", "響應體", "状态", "响应", "狀態", "響應", "回應"} {
+		for _, page := range []encoding.Encoding{simplifiedchinese.GBK, traditionalchinese.Big5} {
+			if spelling, err := page.NewEncoder().String(word); err == nil {
+				pairs = append(pairs, spelling, word)
+			}
+		}
+	}
+	return strings.NewReplacer(pairs...)
+})
 
 var (
-	statusTitle = regexp.MustCompile(`status|code|response|http|` + chineseStatusWords)
+	statusTitle = regexp.MustCompile(`status|code|response|http|状态|响应|狀態|響應|回應`)
 	statusValue = regexp.MustCompile(`^[2-5]\d\d([.,]0+| \pL.*)?$`)
 	bodyTitle   = regexp.MustCompile(`body|响应体|響應體`)
 
@@ -54,7 +69,7 @@ func checkUnreadCells(titles, header, cells []string, decision operator.Decision
 	}
 	var ignored []string
 	for i, name := range header {
-		title, cell := strings.Trim(titles[i], "\ufeff "), strings.TrimSpace(cells[i])
+		title, cell := strings.Trim(responseWords().Replace(titles[i]), "\ufeff "), strings.TrimSpace(cells[i])
 		var isResponse bool
 		switch {
 		case cell == "" || slices.Contains(knownColumns, name):
@@ -77,5 +92,5 @@ func checkUnreadCells(titles, header, cells []string, decision operator.Decision
 	if len(ignored) > maxIgnored {
 		ignored = append(ignored[:maxIgnored], "…")
 	}
-	return strings.Join(ignored, ", "), nil
+	return strings.ToValidUTF8(strings.Join(ignored, ", "), "?"), nil
 }

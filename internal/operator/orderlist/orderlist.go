@@ -7,7 +7,6 @@
 package orderlist
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -16,14 +15,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding/simplifiedchinese"
 
 	"github.com/payonce/payonce/internal/config/textfile"
 )
-
-const maxFile = 64 << 20
 
 // orderColumns lists the names that identify a column or JSON member as holding order IDs. They are in lower case and
 // without punctuation.
@@ -32,15 +28,23 @@ var orderColumns = []string{
 	"订单号", "订单编号",
 }
 
-var punctuation = regexp.MustCompile(`[^\pL\d]`)
+var punctuation = regexp.MustCompile(`[^\pL\d\x{fffd}]`)
 
 func isOrderColumn(name string) bool {
-	return slices.Contains(orderColumns, strings.ToLower(punctuation.ReplaceAllString(name, "")))
+	return matchesEitherSpelling(name, func(name string) bool {
+		return slices.Contains(orderColumns, strings.ToLower(punctuation.ReplaceAllString(name, "")))
+	})
+}
+
+// matchesEitherSpelling tests a title in UTF-8 and in GBK. IDs are ASCII, so a file's other text needs no decoding.
+func matchesEitherSpelling(title string, matches func(string) bool) bool {
+	fromGBK, _ := simplifiedchinese.GB18030.NewDecoder().String(title) // invalid bytes are replaced
+	return matches(title) || fromGBK != title && matches(fromGBK)
 }
 
 // Read returns the distinct order IDs of a file, sorted.
 func Read(file io.Reader) (ids, warnings []string, err error) {
-	text, err := readText(file)
+	text, err := textfile.ReadTable(file)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -48,7 +52,7 @@ func Read(file io.Reader) (ids, warnings []string, err error) {
 	if looksLikeJSON(text) {
 		err = found.readJSON(text)
 	} else {
-		err = found.readTable(strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n"))
+		err = found.readTable(strings.Split(text, "\n"))
 	}
 	if err != nil || len(found.ids) == 0 {
 		return nil, nil, cmp.Or(err, errors.New("the file has no order ID"))
@@ -56,23 +60,6 @@ func Read(file io.Reader) (ids, warnings []string, err error) {
 	ids = slices.Sorted(maps.Keys(found.ids))
 	rounding, err := checkRounding(ids)
 	return ids, append(found.warnings, rounding...), err
-}
-
-func readText(file io.Reader) (string, error) {
-	content, err := io.ReadAll(io.LimitReader(file, maxFile+1))
-	if err != nil || len(content) > maxFile {
-		return "", cmp.Or(err, errors.New("the file is larger than 64 MiB: split it"))
-	}
-	if content, err = textfile.Decode(content); err != nil {
-		return "", err
-	}
-	if bytes.ContainsRune(content, 0) {
-		return "", errors.New("this is not a text file: save a workbook as CSV, with the order IDs formatted as text")
-	}
-	if !utf8.Valid(content) { // IDs are ASCII, so this only matters for a Chinese header
-		return simplifiedchinese.GB18030.NewDecoder().String(string(content))
-	}
-	return string(content), nil
 }
 
 // collector gathers the IDs of a file, and the first warning of each kind.

@@ -24,6 +24,9 @@ func TestOrdersFileAsPeopleExportIt(t *testing.T) {
 		"+----+\n| order_id | n |\n+----+\n| A | 1 |\n| B | 2 |\n+----+\n",
 		"交易时间,微信订单号,商户订单号,金额\n`2026-12-25,`42,`A,`1\n`2026-12-25,`43,`B,`1\n总单数,总金额,退款\n",
 		"#\xd5\xcb\xba\xc5\n\xbd\xbb\xd2\xd7\xba\xc5,\xc9\xcc\xbb\xa7\xb6\xa9\xb5\xa5\xba\xc5\n1\t,A\t\n2\t,B\t\n#end\n", // GBK
+		// In GBK: the totals of a WeChat Pay bill, and psql's count of rows.
+		"a,b,order_id,c\n`1,`2,`A,`1\n`1,`3,`B,`1\n\xd7\xdc\xb5\xa5\xca\xfd,x,y\n`2,`2,`0\n",
+		"A\nB\n(2 \xd0\xd0\xbc\xc7\xc2\xbc)\n",
 		`[A, "B"]`, `{"orders": [A, "B"], "errors": [], "total": 2}`, `{"data": {"list": [{"orderId": "A"}, {"metadata": {"order_id": "B"}}]}}`,
 		"{\"order_id\": \"A\", \"tags\": [\"x\"]}\n{\"order_id\": \"B\"}\n", "{\"orders\": [A]}\n{\"orders\": [\"B\"]}", `{"order_ids": [A, "B"]}`,
 		"n,order_id\n1,A\norder_id,n\nB,2\n", "A\norder_id\nB\n", "order_id,note\nA\nB,,\n", "```csv\norder_id\nA\nB\n```\n", "\u200bA\u00a0\nB",

@@ -27,6 +27,8 @@ var (
 	remark = regexp.MustCompile(`^#(\D*$|[^!-~]|-)`)
 )
 
+func isDecoration(line string) bool { return matchesEitherSpelling(line, decoration.MatchString) }
+
 // readTable reads the columns whose names are in orderColumns. If it finds no such header, it reads every cell.
 func (c *collector) readTable(lines []string) error {
 	for at, line := range lines[:min(len(lines), headerLines)] {
@@ -42,7 +44,7 @@ func (c *collector) readTable(lines []string) error {
 		return c.readColumns(lines, at, separator)
 	}
 	for n, line := range lines {
-		if !decoration.MatchString(line) && !c.addLine(line) && n > 0 { // the first line may be a header
+		if !isDecoration(line) && !c.addLine(line) && n > 0 { // the first line may be a header
 			return fmt.Errorf("line %d is not an order ID: %.70q", n+1, line)
 		}
 	}
@@ -89,7 +91,7 @@ func (c *collector) readColumns(lines []string, at int, separator rune) error {
 		switch first := lines[line-1]; {
 		case spansLines && (len(row) != len(t.header) || !isStrictCSV(text[start:rows.InputOffset()], separator)):
 			return fmt.Errorf("line %d has a quotation mark that is not closed", line)
-		case decoration.MatchString(first), len(row) < len(t.header) && remark.MatchString(first):
+		case isDecoration(first), len(row) < len(t.header) && remark.MatchString(first):
 		case !strings.ContainsAny(strings.Join(row, ""), digits) && slices.ContainsFunc(row, isOrderColumn): // another file was appended
 			t.header, t.inSummary = row, false
 		default:
@@ -118,7 +120,8 @@ func (c *collector) addRow(t *table, row []string, line int) {
 
 // isSummaryHeader recognizes the titles above the totals of a WeChat Pay bill.
 func isSummaryHeader(row []string) bool {
-	return len(row) > 2 && strings.HasPrefix(row[0], "总") && !strings.ContainsAny(strings.Join(row, ""), digits)
+	return len(row) > 2 && !strings.ContainsAny(strings.Join(row, ""), digits) &&
+		matchesEitherSpelling(row[0], func(title string) bool { return strings.HasPrefix(title, "总") })
 }
 
 // listShiftedCells returns the candidates for the ID in a row that has more or fewer cells than the header. `column`

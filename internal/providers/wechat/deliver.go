@@ -35,6 +35,10 @@ const (
 // bankType matches WeChat Pay's code for a bank's debit cards, such as ICBC_DEBIT.
 var bankType = regexp.MustCompile(`^[A-Z]{2,12}_DEBIT$`)
 
+// holderName matches a name on a Chinese bank card, with its punctuation. Many names in GBK are also valid UTF-8, but
+// for other scripts. Unicode's private use area holds rare characters that banks still encode there.
+var holderName = regexp.MustCompile(`^[\p{Han}\p{Co}A-Za-z ·•・.,'/-]+$`)
+
 // Deliver implements psp.Deliverer. The field "type" is toBuyer or toMerchant. toBuyer also needs the fields
 // bank_type, bank_account and real_name.
 func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, fields map[string]string) psp.Result {
@@ -50,6 +54,9 @@ func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, field
 		return notDelivered(reported, "invalid_request", "type must be USER_BANK_CARD, a card of the buyer's, or MERCHANT_BANK_CARD, the merchant's bank account")
 	case !bankType.MatchString(fields["bank_type"]) || fields["bank_account"] == "" || fields["real_name"] == "":
 		return notDelivered(reported, "invalid_request", "a card of the buyer's needs bank_type, such as ICBC_DEBIT, bank_account and real_name")
+	case !holderName.MatchString(fields["real_name"]):
+		return notDelivered(reported, "invalid_request",
+			"real_name must be in Chinese characters or plain Latin letters, and the file in UTF-8")
 	default:
 		to.BankType, to.BankAccount, to.RealName = core.String(fields["bank_type"]), core.String(fields["bank_account"]), core.String(fields["real_name"])
 	}
