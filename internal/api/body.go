@@ -46,6 +46,9 @@ func readObject(w http.ResponseWriter, r *http.Request) ([]byte, *fields, *https
 	if err == nil {
 		values, err = parseObject(text)
 	}
+	if duplicate, ok := errors.AsType[duplicateError](err); ok && len(duplicate.path) > 1 {
+		return nil, nil, invalidField(duplicate.path[0], "has a "+err.Error())
+	}
 	if err != nil {
 		rejected := httpserver.BodyMalformed.Detail(err.Error())
 		return nil, nil, &rejected

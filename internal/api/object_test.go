@@ -78,14 +78,15 @@ func TestObjectsAreSplitAsEncodingJSONReadsThem(t *testing.T) {
 func TestWhatIsNoObjectIsRejectedWithItsReason(t *testing.T) {
 	t.Parallel()
 	for body, reason := range map[string]string{
-		"":                          "the body is not a JSON object",
+		"":                          "the body is not valid JSON after byte 0",
 		"null":                      "the body is not a JSON object",
 		`[{"a":1}]`:                 "the body is not a JSON object",
-		`{"a":1`:                    "the body is not valid JSON",
-		`{"a":1,}`:                  "the body is not valid JSON",
-		`{"a" 1}`:                   "the body is not valid JSON",
-		`{"a":1} {"a":2}`:           "unexpected data after the JSON object",
-		`{"a":1}]`:                  "unexpected data after the JSON object",
+		`{"a":1`:                    "the body is not valid JSON after byte 6",
+		`{"a":1,}`:                  "the body is not valid JSON after byte 6",
+		`{"a" 1}`:                   "the body is not valid JSON after byte 5",
+		`{"a":1} {"a":2}`:           "the body is not valid JSON after byte 8",
+		`{"a":1}]`:                  "the body is not valid JSON after byte 7",
+		`{"a":{"b":1,"b":2}}`:       `duplicate field "b"`,
 		"{\"a\":\"\xff\"}":          "the body is not UTF-8",
 		`{"amount":1,"amount":2}`:   `duplicate field "amount"`,
 		`{"a":{"b":1},"\u0061":[]}`: `duplicate field "a"`,

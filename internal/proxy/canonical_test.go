@@ -2,28 +2,44 @@ package proxy
 
 import (
 	"bytes"
-	"encoding/json"
+	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
-	"github.com/go-openapi/jsonpointer"
-	"github.com/gowebpki/jcs"
 	"github.com/stretchr/testify/require"
 )
 
-var jsonStrings = []string{
-	`""`, `"a"`, `"0"`, `"a/b"`, `"ab,"`, `"é"`, `"\ud83d\ude00"`, `"\ue000"`, `"\uffee"`, `"\ud7ff"`, `"支"`,
-	`"\u0000\u001f\u007f\u2028<&"`, `"\"\\\/\b\f\n\r\t"`,
+var (
+	jsonStrings = []string{
+		`""`, `"a"`, `"0"`, `"a/b"`, `"ab,"`, `"é"`, `"\ud83d\ude00"`, `"\ue000"`, `"\uffee"`, `"\ud7ff"`, `"支"`,
+		`"\u0000\u001f\u007f\u2028<&"`, `"\"\\\/\b\f\n\r\t"`,
+	}
+	jsonLiterals = []string{
+		"null", "true", "false\n", " 1", "-0.0", "1e21", "1E-6", "1e-7", "1e-107", "999999999999999", "0e999",
+		"0.000000000000000000012", "2.3e-308",
+	}
+	ambiguousStrings = []string{`"\u0061"`, `"\ud800"`, `"\udc00\ud800"`, `"\ufffd"`, "\"\ufffd\"", "\"\xd6\xd0\""}
+	ambiguousNumbers = []string{"9007199254740993", "1.000000000000000", "0.10000000000000001", "1e999", "2e-308"}
+)
+
+func pick(random *rand.Rand, usual, rare []string) string {
+	if random.IntN(12) == 0 {
+		usual = rare
+	}
+	return usual[random.IntN(len(usual))]
 }
 
 func generateJSON(random *rand.Rand, depth int) string {
 	var parts []string
 	switch kind := random.IntN(7); {
 	case kind < 3 && depth > 0:
-		for _, i := range random.Perm(len(jsonStrings))[:random.IntN(8)] {
-			parts = append(parts, jsonStrings[i]+": "+generateJSON(random, depth-1))
+		for range random.IntN(5) {
+			name := pick(random, jsonStrings[:1+random.IntN(len(jsonStrings))], ambiguousStrings)
+			parts = append(parts, name+": "+generateJSON(random, depth-1))
 		}
 		return "{" + strings.Join(parts, ",\n") + "}"
 	case kind == 3 && depth > 0:
@@ -32,42 +48,63 @@ func generateJSON(random *rand.Rand, depth int) string {
 		}
 		return "[" + strings.Join(parts, " ,") + "]"
 	case kind == 4:
-		return jsonStrings[random.IntN(len(jsonStrings))]
+		return pick(random, jsonStrings, ambiguousStrings)
 	case kind == 5:
-		return []string{"null", "true", "false\n", " 1", "-0.0", "1e21", "1E-6", "1e-7", "1e-107"}[random.IntN(9)]
+		return pick(random, jsonLiterals, ambiguousNumbers)
 	default:
 		return fmt.Sprintf("%d.%de%d", random.IntN(2000)-1000, random.IntN(1e9), random.IntN(60)-30)
 	}
 }
 
-// Released proxies stored fingerprints that the package jcs had made.
+// generateBody returns JSON, which may be damaged, or nested about as deeply as is allowed.
+func generateBody(random *rand.Rand) string {
+	body := generateJSON(random, 3)
+	at, levels := random.IntN(len(body)), 196+random.IntN(7)
+	switch random.IntN(16) {
+	case 0:
+		return body[:at] + body[at+1:]
+	case 1:
+		return body[:at] + pick(random, strings.Split(`, : " \ 0 - . e ] } null`, " "), []string{"\ufeff", "\t"}) + body[at:]
+	case 2:
+		return body + pick(random, []string{" ", "\r\n", " 1", "{}", ",", "]"}, []string{"\x00", "\u00a0"})
+	case 3:
+		return strings.Repeat("[", levels) + body + strings.Repeat("]", levels)
+	case 4:
+		return `{"a":1,"b":` + strings.Repeat(`{"b":`, levels) + body + strings.Repeat("}", levels+1)
+	case 5, 6, 7:
+		return `{"0":2,"a":` + body + "}"
+	default:
+		return body
+	}
+}
+
+// Databases hold these fingerprints, and a retry whose fingerprint has changed gets 422. So the expected values must
+// never be recorded again. Each has the number of bodies that are not compared raw, and a hash of all fingerprints.
 func TestStoredFingerprintsStayValid(t *testing.T) {
 	t.Parallel()
-	random := rand.New(rand.NewPCG(88, 2))
-	pointers := []string{"/a", "/a", "/", "/0", "/01/a", "/a~1b/0", "/é/😀", "/\ue000", "/😀", "/-"}
-	for range 3000 {
-		body := []byte(generateJSON(random, 3))
-		want, _ := jcs.Transform(body)
-		got, _ := (&Rule{Fingerprint: CanonicalJSON}).canonical(body)
-		require.Equal(t, string(want), string(got), "%s", body)
-
-		var value any
-		require.NoError(t, json.Unmarshal(body, &value))
-		fields := map[string]any{}
-		for _, text := range pointers {
-			pointer, err := jsonpointer.New(text)
-			require.NoError(t, err)
-			if field, _, err := pointer.Get(value); err == nil {
-				fields[text] = field
+	request := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/pay", nil)
+	for pointers, want := range map[string]string{
+		"":                         "5705 3c3273e61e4f53835995d75bb251f3ac",
+		"/a":                       "1973 7f5a8df9e9815741939c9661e217d237",
+		"/0 /a/a /a/0":             "2588 ca17482985f9ffaf055a83a3eb286d21",
+		"/a /a / /a~1b/0":          "2170 568c1caf6b0949747023b89dfe1d2872",
+		"/01 /+1/a /-0 /- /-1 /2":  "620 7baf2087c4461830673c7fbf0346ff06",
+		"/é /a/😀 /\ue000 /😀 /a/é/": "397 aa0579d2d6f7c776991d3e1ce0d77928",
+	} {
+		rule := &Rule{Fingerprint: CanonicalJSON}
+		if pointers != "" {
+			rule = &Rule{Fingerprint: JSONFields, FingerprintFields: strings.Fields(pointers)}
+		}
+		random, all, canonical := rand.New(rand.NewPCG(88, 2)), sha256.New(), 0
+		for range 10_000 {
+			body := []byte(generateBody(random))
+			fingerprint := rule.fingerprint(request, body)
+			if raw := sha256.Sum256(body); !bytes.Equal(fingerprint, raw[:]) {
+				canonical++
 			}
+			all.Write(fingerprint)
 		}
-		selected, err := json.Marshal(fields)
-		require.NoError(t, err)
-		if want = nil; len(fields) > 0 {
-			want, _ = jcs.Transform(selected)
-		}
-		got, _ = (&Rule{Fingerprint: JSONFields, FingerprintFields: pointers}).canonical(body)
-		require.Equal(t, string(want), string(got), "fields of %s", body)
+		require.Equal(t, want, fmt.Sprintf("%d %x", canonical, all.Sum(nil)[:16]), pointers)
 	}
 }
 

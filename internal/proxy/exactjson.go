@@ -2,13 +2,14 @@ package proxy
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"io"
 	"math"
-	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/go-json-experiment/json/jsontext"
 )
 
 // errNotExact means that two JSON parsers may read different values from a text.
@@ -23,127 +24,83 @@ const (
 	leastNormal = 0x1p-1022
 )
 
-// ambiguous stands for a value that a parser may round or drop (RFC 7493). It must never reach a fingerprint, or
-// requests with two different amounts could get the same one.
-type ambiguous struct{}
+// lenient accepts what JSON's grammar allows, but parsers read differently: repeated names and unpaired surrogates.
+var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
 
-// JSONLookup implements jsonpointer.JSONPointable. Whatever is inside an ambiguous value is ambiguous too.
-func (a ambiguous) JSONLookup(string) (any, error) { return a, nil }
+// isJSON reports whether a body is JSON in UTF-8. In another encoding, a string could end elsewhere.
+func isJSON(body []byte) bool {
+	return utf8.Valid(body) && checkTokens(body, func(jsontext.Token) bool { return true }, lenient...)
+}
 
-// isExact reports whether no part of a value is ambiguous.
-func isExact(value any) bool {
-	switch value := value.(type) {
-	case object:
-		return !slices.ContainsFunc(value, func(m member) bool { return !isExact(m.value) })
-	case []any:
-		return !slices.ContainsFunc(value, func(element any) bool { return !isExact(element) })
-	case ambiguous:
-		return false
-	default:
-		return true
+// isExact reports whether a text is JSON of which no parser would round or drop a part (RFC 7493). Any other text must
+// be compared raw, or requests with two different amounts could get the same fingerprint.
+func isExact(text []byte) bool {
+	return checkTokens(text, func(token jsontext.Token) bool {
+		switch token.Kind() {
+		case jsontext.KindString:
+			return isExactText(token.String())
+		case jsontext.KindNumber:
+			return isExactNumber(token.String())
+		default:
+			return true
+		}
+	})
+}
+
+// checkTokens reports whether a text is one JSON value within maxDepth, and whether each of its tokens is accepted.
+func checkTokens(text []byte, accepts func(jsontext.Token) bool, options ...jsontext.Options) bool {
+	in := jsontext.NewDecoder(bytes.NewBuffer(text), options...)
+	for {
+		before := in.StackDepth()
+		token, err := in.ReadToken()
+		if err != nil || min(before, in.StackDepth()) > maxDepth || !accepts(token) {
+			return false
+		}
+		if in.StackDepth() == 0 {
+			_, err := in.ReadToken()
+			return errors.Is(err, io.EOF)
+		}
 	}
 }
 
-// parseExactJSON parses JSON. These values become ambiguous: that of a duplicate name, a number of more than 15 digits,
-// and a string with an unpaired surrogate or an object with such a name. Invalid UTF-8 is an error, because in another
-// encoding a string can end elsewhere.
-func parseExactJSON(body []byte) (any, error) {
-	if !utf8.Valid(body) {
-		return nil, errNotExact
-	}
-	decoder := json.NewDecoder(bytes.NewReader(body))
-	decoder.UseNumber()
-	value, err := exactValue(decoder, 0)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
-		return nil, errNotExact
-	}
-	return value, nil
-}
-
-func exactValue(decoder *json.Decoder, depth int) (any, error) {
-	token, err := decoder.Token()
-	if err != nil || depth > maxDepth {
-		return nil, errNotExact
-	}
-	switch token := token.(type) {
-	case json.Delim:
-		if token == '[' {
-			return exactArray(decoder, depth)
-		}
-		return exactObject(decoder, depth)
-	case json.Number:
-		return parseExactNumber(token), nil
-	case string:
-		if !isExactText(token) {
-			return ambiguous{}, nil
-		}
-		return token, nil
-	default:
-		return token, nil
-	}
-}
-
-func exactArray(decoder *json.Decoder, depth int) (any, error) {
-	values := []any{}
-	for decoder.More() {
-		value, err := exactValue(decoder, depth+1)
-		if err != nil {
-			return nil, err
-		}
-		values = append(values, value)
-	}
-	return values, closed(decoder)
-}
-
-func exactObject(decoder *json.Decoder, depth int) (any, error) {
-	var members []member
-	for decoder.More() {
-		token, err := decoder.Token()
-		name, ok := token.(string)
-		if err != nil || !ok {
-			return nil, errNotExact
-		}
-		value, err := exactValue(decoder, depth+1)
-		if err != nil {
-			return nil, err
-		}
-		members = append(members, member{name, value})
-	}
-	if slices.ContainsFunc(members, func(m member) bool { return !isExactText(m.name) }) {
-		return ambiguous{}, closed(decoder)
-	}
-	slices.SortFunc(members, compareMembers)
-	for i := 1; i < len(members); i++ {
-		if members[i].name == members[i-1].name {
-			members[i-1].value, members[i].value = ambiguous{}, ambiguous{}
-		}
-	}
-	return sortMembers(members), closed(decoder)
-}
-
-func closed(decoder *json.Decoder) error {
-	if _, err := decoder.Token(); err != nil {
-		return errNotExact
-	}
-	return nil
-}
-
-// isExactText is false for a string in which the decoder replaced an unpaired surrogate.
+// isExactText is false for a string with the character that parsers put in place of an unpaired surrogate.
 func isExactText(text string) bool { return !strings.ContainsRune(text, utf8.RuneError) }
 
-// parseExactNumber returns a float64 or ambiguous.
-func parseExactNumber(number json.Number) any {
-	mantissa, _, _ := strings.Cut(strings.ToLower(number.String()), "e")
+func isExactNumber(number string) bool {
+	mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
 	digits := strings.TrimLeft(strings.Replace(mantissa, ".", "", 1), "-0")
-	if len(digits) > maxDigits {
-		return ambiguous{}
+	double, err := strconv.ParseFloat(number, 64)
+	return err == nil && len(digits) <= maxDigits && (digits == "" || math.Abs(double) >= leastNormal)
+}
+
+// sentJSON is a part of a body for which isJSON holds.
+type sentJSON []byte
+
+// JSONLookup implements jsonpointer.JSONPointable. It returns errNotExact if parsers may find different values.
+func (v sentJSON) JSONLookup(wanted string) (any, error) {
+	in := jsontext.NewDecoder(bytes.NewBuffer(v), lenient...)
+	kind := in.PeekKind()
+	if kind != '{' && kind != '[' && !isExact(v) {
+		return nil, errNotExact
 	}
-	double, err := number.Float64()
-	if err != nil || (digits != "" && math.Abs(double) < leastNormal) {
-		return ambiguous{}
+	_, _ = in.ReadToken() // No read of valid JSON fails.
+	index, notIndex := strconv.Atoi(wanted)
+	var found sentJSON
+	for i := 0; in.StackDepth() > 0 && in.PeekKind() != '}' && in.PeekKind() != ']'; i++ {
+		matches := notIndex == nil && i == index
+		if kind == '{' {
+			token, _ := in.ReadToken()
+			name := token.String()
+			if matches = name == wanted; matches && found != nil || !isExactText(name) {
+				return nil, errNotExact
+			}
+		}
+		if value, _ := in.ReadValue(); matches {
+			found = bytes.Clone(value)
+		}
 	}
-	return double
+	if found == nil {
+		return nil, errNoField
+	}
+	return found, nil
 }

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
 	"github.com/go-openapi/jsonpointer"
 )
 
@@ -25,8 +27,8 @@ func requestPath(method, escapedPath string) string {
 	return path
 }
 
-// hashRequest returns the request's fingerprint, as soon as there is memory to compute it. It is followed by those
-// under which an earlier release may have stored the same request.
+// hashRequest returns the request's fingerprint, as soon as there is memory to compute it. It is followed by the other
+// forms that a stored key of the same request may have.
 func (p *Proxy) hashRequest(r *http.Request, rule *Rule, body []byte) (hashes [][]byte, err error) {
 	codings := strings.Join(r.Header.Values("Content-Encoding"), ",")
 	decoders := estimateDecoders(codings)
@@ -43,10 +45,10 @@ func (p *Proxy) hashRequest(r *http.Request, rule *Rule, body []byte) (hashes []
 	err = queue.spend(r.Context(), decoders+copies*size, func() {
 		plain := decodeRequestBody(r.Header, body, rule.RequestLimit)
 		hashes = append(hashes, rule.fingerprint(r, plain))
-		if rule.Fingerprint == JSONFields { // up to 0.7.0, ambiguity in any field meant Raw
+		if rule.Fingerprint == JSONFields { // a key may be stored raw if an unselected field is ambiguous
 			hashes = append(hashes, (&Rule{Fingerprint: Raw}).fingerprint(r, plain))
 		}
-		if !bytes.Equal(plain, body) { // early releases did not decompress
+		if !bytes.Equal(plain, body) { // a key may have the fingerprint of the compressed body
 			hashes = append(hashes, rule.fingerprint(r, body))
 		}
 	})
@@ -85,27 +87,21 @@ func removeBoundary(contentType string, body []byte) []byte {
 }
 
 // canonical returns the body, or its selected fields, in the form of RFC 8785.
-func (r *Rule) canonical(body []byte) ([]byte, error) {
-	value, err := parseExactJSON(body)
-	if err != nil {
-		return nil, err
-	}
+func (r *Rule) canonical(body []byte) (form []byte, err error) {
+	value := jsontext.Value(body)
 	if r.Fingerprint == JSONFields {
-		if value, err = selectFields(value, r.FingerprintFields); err != nil {
+		if value, err = selectFields(body, r.FingerprintFields); err != nil {
 			return nil, err
 		}
 	}
-	if !isExact(value) {
+	// Stored fingerprints compare a lone number or literal byte for byte if there is white space around it.
+	isPaddedLiteral := !strings.ContainsRune(`{["`, rune(value.Kind())) && len(bytes.TrimSpace(body)) < len(body)
+	if isPaddedLiteral || !isExact(value) {
 		return nil, errNotExact
 	}
-	switch value.(type) {
-	case float64, bool, nil:
-		// Stored fingerprints compare a lone number or literal byte for byte if there is white space around it.
-		if len(bytes.TrimSpace(body)) < len(body) {
-			return nil, errNotExact
-		}
-	}
-	return appendCanonical(make([]byte, 0, len(body)+1), value), nil
+	value = value.Clone()
+	err = value.Canonicalize(lenient...) // isExact has checked the names, which takes much memory
+	return value, err
 }
 
 // errNoField means that a body has none of the selected fields. Rule.fingerprint then hashes the raw body, because
@@ -114,21 +110,27 @@ var errNoField = errors.New("the body has none of the fingerprint_fields")
 
 // selectFields returns a JSON object that maps each pointer to its value. A missing field is left out, so that it
 // differs from a null one.
-func selectFields(value any, pointers []string) (object, error) {
-	var fields []member
+func selectFields(body sentJSON, pointers []string) (jsontext.Value, error) {
+	if !isJSON(body) {
+		return nil, errNotExact
+	}
+	fields := map[string]jsontext.Value{}
 	for _, text := range pointers {
 		pointer, err := jsonpointer.New(text)
 		if err != nil {
 			return nil, fmt.Errorf("JSON pointer %s: %w", text, err)
 		}
-		if field, _, err := pointer.Get(value); err == nil {
-			fields = append(fields, member{text, field})
+		field, _, err := pointer.Get(body)
+		if value, found := field.(sentJSON); found {
+			fields[text] = jsontext.Value(value)
+		} else if !errors.Is(err, errNoField) {
+			return nil, errNotExact
 		}
 	}
 	if len(fields) == 0 {
 		return nil, errNoField
 	}
-	return sortMembers(fields), nil
+	return json.Marshal(fields, lenient...)
 }
 
 func checkPointer(text string) error {

@@ -91,7 +91,7 @@ routes: [{path: /released, fingerprint: raw, fingerprint_fields: []}]`, acceptPa
 		require.Equal(t, isIgnored, post("/pay", key, members, 2).status == http.StatusCreated, members)
 	}
 
-	// 0.7.0 stored the raw fingerprint of such a body.
+	// A stored key may have the raw fingerprint of such a body.
 	const long = `"user_id":1234567890123456789`
 	post("/released", "old", long, 1)
 	_, err := s.owner.Exec(t.Context(), "UPDATE guard.idempotency_keys SET request_path = 'POST /pay'")
