@@ -9,10 +9,7 @@ import (
 	"time"
 
 	"github.com/wechatpay-apiv3/wechatpay-go/core"
-	"github.com/wechatpay-apiv3/wechatpay-go/services/payments/app"
-	"github.com/wechatpay-apiv3/wechatpay-go/services/payments/h5"
-	"github.com/wechatpay-apiv3/wechatpay-go/services/payments/jsapi"
-	"github.com/wechatpay-apiv3/wechatpay-go/services/payments/native"
+	"github.com/wechatpay-apiv3/wechatpay-go/core/consts"
 	"github.com/wechatpay-apiv3/wechatpay-go/utils"
 
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -21,119 +18,92 @@ import (
 // errNoNextStep means that a successful response lacks what the buyer needs to pay.
 var errNoNextStep = errors.New("wechat: the response does not say how the buyer pays")
 
-// prepay creates the order and returns what the client needs for the next step. The SDK has a separate
-// request type for each payment method.
-func (p *Provider) prepay(ctx context.Context, request psp.ChargeRequest) (map[string]string, *core.APIResult, error) {
-	expires, err := expiry(request)
-	if err != nil {
-		return nil, nil, err
+// prepayRequest is the body that creates an order. The payment methods differ only in their optional fields.
+type prepayRequest struct {
+	AppID       string  `json:"appid"`
+	MchID       string  `json:"mchid"`
+	Description string  `json:"description"`
+	OutTradeNo  string  `json:"out_trade_no"`
+	TimeExpire  string  `json:"time_expire,omitempty"`
+	Attach      *string `json:"attach"`
+	NotifyURL   string  `json:"notify_url"`
+	GoodsTag    string  `json:"goods_tag,omitempty"`
+	Amount      struct {
+		Total    int64  `json:"total"`
+		Currency string `json:"currency"`
+	} `json:"amount"`
+	Payer struct {
+		OpenID string `json:"openid"`
+	} `json:"payer,omitzero"`
+	Scene struct {
+		ClientIP string `json:"payer_client_ip"`
+		DeviceID string `json:"device_id,omitempty"`
+		H5       struct {
+			Type string `json:"type"`
+		} `json:"h5_info,omitzero"`
+	} `json:"scene_info,omitzero"`
+}
+
+func (p *Provider) buildPrepay(request psp.ChargeRequest) (prepayRequest, error) {
+	order := prepayRequest{
+		AppID: p.appID(request), MchID: p.config.MchID, Description: subjectOf(request), OutTradeNo: request.Number,
+		Attach: attachOf(request), NotifyURL: p.config.NotifyURL, GoodsTag: request.Fields["goods_tag"],
+	}
+	order.Amount.Total, order.Amount.Currency = request.Money.Amount, request.Money.Currency
+	if ip := request.Fields[fieldClientIP]; ip != "" {
+		order.Scene.ClientIP, order.Scene.DeviceID = ip, request.Fields["device_id"]
 	}
 	switch methodOf(request) {
 	case methodJSAPI:
-		return p.prepayJSAPI(ctx, request, expires)
-	case methodApp:
-		return p.prepayApp(ctx, request, expires)
+		order.Payer.OpenID = request.Fields[fieldOpenID]
 	case methodH5:
-		return p.prepayH5(ctx, request, expires)
-	default:
-		return p.prepayNative(ctx, request, expires)
+		order.Scene.H5.Type = request.Fields[fieldH5Type]
 	}
+	expires, err := expiry(request)
+	if expires != nil {
+		order.TimeExpire = expires.Format(time.RFC3339)
+	}
+	return order, err
 }
 
-func (p *Provider) prepayNative(
-	ctx context.Context, request psp.ChargeRequest, expires *time.Time,
-) (map[string]string, *core.APIResult, error) {
-	order := native.PrepayRequest{
-		Appid: core.String(p.appID(request)), Mchid: &p.config.MchID, OutTradeNo: &request.Number, TimeExpire: expires,
-		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.config.NotifyURL),
-		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
-		Amount: &native.Amount{Total: &request.Money.Amount, Currency: &request.Money.Currency},
-	}
-	if ip := given(request, fieldClientIP); ip != nil {
-		order.SceneInfo = &native.SceneInfo{PayerClientIp: ip, DeviceId: given(request, "device_id")}
-	}
-	service := native.NativeApiService{Client: p.client}
-	reported, response, err := service.Prepay(ctx, order)
-	if err != nil {
-		return nil, response, err
-	}
-	return only("code_url", reported.CodeUrl, response)
+// stepFields names, for each payment method, the field of the response that the buyer's next step needs.
+var stepFields = map[string]string{
+	methodNative: "code_url", methodH5: "h5_url", methodJSAPI: "prepay_id", methodApp: "prepay_id",
 }
 
-func (p *Provider) prepayH5(
-	ctx context.Context, request psp.ChargeRequest, expires *time.Time,
-) (map[string]string, *core.APIResult, error) {
-	service := h5.H5ApiService{Client: p.client}
-	reported, response, err := service.Prepay(ctx, h5.PrepayRequest{
-		Appid: core.String(p.appID(request)), Mchid: &p.config.MchID, OutTradeNo: &request.Number, TimeExpire: expires,
-		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.config.NotifyURL),
-		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
-		Amount: &h5.Amount{Total: &request.Money.Amount, Currency: &request.Money.Currency},
-		SceneInfo: &h5.SceneInfo{
-			PayerClientIp: given(request, fieldClientIP), DeviceId: given(request, "device_id"),
-			H5Info: &h5.H5Info{Type: given(request, fieldH5Type)},
-		},
-	})
+// prepay creates the order and returns what the client needs for the next step.
+func (p *Provider) prepay(ctx context.Context, request psp.ChargeRequest) (map[string]string, *core.APIResult, error) {
+	order, err := p.buildPrepay(request)
+	if err != nil {
+		return nil, nil, err
+	}
+	method := methodOf(request)
+	response, err := p.client.Post(ctx, consts.WechatPayAPIServer+"/v3/pay/transactions/"+method, order)
 	if err != nil {
 		return nil, response, err
 	}
-	return only("h5_url", reported.H5Url, response)
-}
-
-func (p *Provider) prepayJSAPI(
-	ctx context.Context, request psp.ChargeRequest, expires *time.Time,
-) (map[string]string, *core.APIResult, error) {
-	order := jsapi.PrepayRequest{
-		Appid: core.String(p.appID(request)), Mchid: &p.config.MchID, OutTradeNo: &request.Number, TimeExpire: expires,
-		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.config.NotifyURL),
-		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
-		Amount: &jsapi.Amount{Total: &request.Money.Amount, Currency: &request.Money.Currency},
-		Payer:  &jsapi.Payer{Openid: given(request, fieldOpenID)},
-	}
-	if ip := given(request, fieldClientIP); ip != nil {
-		order.SceneInfo = &jsapi.SceneInfo{PayerClientIp: ip, DeviceId: given(request, "device_id")}
-	}
-	service := jsapi.JsapiApiService{Client: p.client}
-	reported, response, err := service.Prepay(ctx, order)
-	if err != nil {
+	var reported map[string]any
+	if err := core.UnMarshalResponse(response.Response, &reported); err != nil {
 		return nil, response, err
 	}
-	next, response, err := only("prepay_id", reported.PrepayId, response)
-	if err != nil {
-		return nil, response, err
+	step, _ := reported[stepFields[method]].(string)
+	if step == "" {
+		return nil, response, errNoNextStep
 	}
-	next["appId"], next["signType"], next["package"] = p.appID(request), "RSA", "prepay_id="+next["prepay_id"]
-	return next, response, p.signForClient(ctx, p.appID(request), next, names{
-		timestamp: "timeStamp", nonce: "nonceStr", signed: "package", signature: "paySign",
-	})
-}
-
-func (p *Provider) prepayApp(
-	ctx context.Context, request psp.ChargeRequest, expires *time.Time,
-) (map[string]string, *core.APIResult, error) {
-	order := app.PrepayRequest{
-		Appid: core.String(p.appID(request)), Mchid: &p.config.MchID, OutTradeNo: &request.Number, TimeExpire: expires,
-		Description: core.String(subjectOf(request)), NotifyUrl: core.String(p.config.NotifyURL),
-		Attach: attachOf(request), GoodsTag: given(request, "goods_tag"),
-		Amount: &app.Amount{Total: &request.Money.Amount, Currency: &request.Money.Currency},
+	next := map[string]string{stepFields[method]: step}
+	switch method {
+	case methodJSAPI:
+		next["appId"], next["signType"], next["package"] = order.AppID, "RSA", "prepay_id="+step
+		err = p.signForClient(ctx, order.AppID, next, names{
+			timestamp: "timeStamp", nonce: "nonceStr", signed: "package", signature: "paySign",
+		})
+	case methodApp:
+		next["appid"], next["partnerid"], next["prepayid"], next["package"] = order.AppID, order.MchID, step, "Sign=WXPay"
+		err = p.signForClient(ctx, order.AppID, next, names{
+			timestamp: "timestamp", nonce: "noncestr", signed: "prepayid", signature: "sign",
+		})
 	}
-	if ip := given(request, fieldClientIP); ip != nil {
-		order.SceneInfo = &app.SceneInfo{PayerClientIp: ip, DeviceId: given(request, "device_id")}
-	}
-	service := app.AppApiService{Client: p.client}
-	reported, response, err := service.Prepay(ctx, order)
-	if err != nil {
-		return nil, response, err
-	}
-	next, response, err := only("prepay_id", reported.PrepayId, response)
-	if err != nil {
-		return nil, response, err
-	}
-	next["appid"], next["partnerid"], next["prepayid"] = p.appID(request), p.config.MchID, next["prepay_id"]
-	next["package"] = "Sign=WXPay"
-	return next, response, p.signForClient(ctx, p.appID(request), next, names{
-		timestamp: "timestamp", nonce: "noncestr", signed: "prepayid", signature: "sign",
-	})
+	return next, response, err
 }
 
 // appID returns the application in which the buyer pays. The buyer's openid is valid only in that application.
@@ -156,14 +126,6 @@ func given(request psp.ChargeRequest, name string) *string {
 		return &value
 	}
 	return nil
-}
-
-// only returns the data for the client's next step as a map with one entry. It fails if the value is missing.
-func only(name string, value *string, response *core.APIResult) (map[string]string, *core.APIResult, error) {
-	if text(value) == "" {
-		return nil, response, errNoNextStep
-	}
-	return map[string]string{name: *value}, response, nil
 }
 
 // names holds the field names under which a payment method expects the signature and the signed values.
