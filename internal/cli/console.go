@@ -2,9 +2,11 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -42,7 +44,7 @@ func (s *settings) accessFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.console.userHeader, "console-user-header", "",
 		"header with the user that a reverse proxy authenticated, for "+console.Root)
 	flags.StringSliceVar(&s.console.operators, "console-operators", nil,
-		"users of --console-user-header who may refund and resolve; others are read-only; empty: all users")
+		"users of --console-user-header who may refund and resolve, or * or none; others are read-only")
 	flags.StringSliceVar(&s.console.proxies, "console-trusted-proxies", nil,
 		"addresses and networks of the proxies that --console-user-header and X-Forwarded-For are trusted from")
 }
@@ -87,6 +89,9 @@ func (c consoleSettings) access() (console.Access, error) {
 	for _, name := range c.operators { // "ann, bob" has a space after the comma
 		access.Operators = append(access.Operators, strings.TrimSpace(name))
 	}
+	if slices.Equal(access.Operators, []string{"none"}) {
+		access.Operators = nil
+	}
 	var err error
 	if access.Password == "" {
 		if access.Password, _, err = secret.Read(c.variable, consolePassword); err != nil {
@@ -99,7 +104,11 @@ func (c consoleSettings) access() (console.Access, error) {
 	if access.TrustedProxies, err = console.ParseProxies(c.proxies); err != nil {
 		return access, err
 	}
-	return access, access.Check()
+	if err = access.Check(); err == nil && c.userHeader != "" && len(c.operators) == 0 {
+		err = errors.New("--console-user-header needs --console-operators: list the users who may refund and " +
+			"resolve, or give * for every user, or none for a read-only console")
+	}
+	return access, err
 }
 
 // withConsole serves the console next to the API, if it is configured. closeConsole closes its database pool.

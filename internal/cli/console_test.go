@@ -34,7 +34,11 @@ func TestTheConsoleIsMisconfigured(t *testing.T) {
 		"no such file":          {args: []string{"--console-password-file", "/none"}, says: "no such file"},
 		"operators of no proxy": {args: []string{"--console-operators", "ann"}, env: "a password of tests", says: "--console-user-header"},
 		"header alone":          {args: []string{"--console-user-header", "X-User"}, says: "--console-trusted-proxies"},
-		"no such network":       {args: []string{"--console-trusted-proxies", "proxy"}, says: `trusted proxy "proxy"`},
+		"no operators": {
+			args: []string{"--console-user-header", "X-User", "--console-trusted-proxies", "10.0.0.7"},
+			says: "needs --console-operators",
+		},
+		"no such network": {args: []string{"--console-trusted-proxies", "proxy"}, says: `trusted proxy "proxy"`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if test.env != "" {
@@ -57,6 +61,13 @@ func TestTheConsolesPassword(t *testing.T) {
 	require.Equal(t, "another password", access.ReadPassword)
 	require.Equal(t, "a password of tests", access.Password)
 	require.True(t, access.Enabled())
+}
+
+func TestNoneIsNotAnOperatorsName(t *testing.T) {
+	t.Parallel()
+	access, err := consoleSettings{userHeader: "X-User", proxies: []string{"::1"}, operators: []string{"none"}}.access()
+	require.NoError(t, err)
+	require.Empty(t, access.Operators)
 }
 
 // If the read-only password were the same as the full one, every reader could

@@ -26,8 +26,8 @@ type Access struct {
 	Password, ReadPassword string
 	// UserHeader, if set, is the header in which a reverse proxy names the authenticated user.
 	UserHeader string
-	// Operators are the users named by UserHeader who may refund and resolve; all other users are read-only. If the
-	// list is empty, every user may refund and resolve.
+	// Operators are the users named by UserHeader who may refund and resolve; all other users are read-only. The
+	// entry "*" stands for every user.
 	Operators []string
 	// TrustedProxies are the addresses from which UserHeader and X-Forwarded-For are trusted.
 	TrustedProxies []netip.Prefix
@@ -113,7 +113,7 @@ func (a Access) clientAddress(r *http.Request) netip.Addr {
 
 // canWrite reports whether a user that the proxy named may refund and resolve.
 func (a Access) canWrite(person string) bool {
-	return len(a.Operators) == 0 || slices.Contains(a.Operators, person)
+	return slices.Contains(a.Operators, "*") || slices.Contains(a.Operators, person)
 }
 
 // proxyUser returns the user that a trusted reverse proxy names, or "".
@@ -159,9 +159,6 @@ func loopback(hostPort string) bool {
 
 // overPlainHTTP reports whether the browser connected without TLS, which would expose its cookie to the network.
 func overPlainHTTP(r *http.Request) bool {
-	if loopback(r.Host) {
-		return false
-	}
 	origin, err := url.Parse(r.Header.Get("Origin"))
-	return err == nil && origin.Scheme == "http"
+	return err == nil && origin.Scheme == "http" && !loopback(origin.Host)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"net/url"
 	"regexp"
@@ -13,7 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/console"
+	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 func discard() *slog.Logger { return slog.New(slog.DiscardHandler) }
@@ -78,17 +81,77 @@ func TestLoginIsThrottled(t *testing.T) {
 	require.Contains(t, page.text(), "Too many attempts.")
 }
 
+// startAnother starts another server on the same database, with its console at consoleURL.
+func (h *harness) startAnother(consoleURL string) *harness {
+	served, _ := servertest.New(h.t, h.db.AppURL, nil, server.DefaultConfig(), discard())
+	pool := (&pgtest.DB{URL: consoleURL}).Pool(h.t)
+	pages, err := served.NewConsole(h.t.Context(), pool, console.Access{Password: password})
+	require.NoError(h.t, err)
+	another := *h
+	another.server = httptest.NewServer(pages)
+	h.t.Cleanup(another.server.Close)
+	return &another
+}
+
 func TestLogoutEndsTheSession(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
-	ann := h.ann()
+	readOnly, err := url.Parse(h.db.URL)
+	require.NoError(t, err)
+	query := readOnly.Query()
+	query.Set("default_transaction_read_only", "on")
+	readOnly.RawQuery = query.Encode()
+	replica := h.startAnother(readOnly.String())
+
+	for _, at := range []*harness{h, replica} {
+		ann, other := at.ann(), at.ann()
+		address, err := url.Parse(at.server.URL)
+		require.NoError(t, err)
+		open := func(on *harness, as *visitor) string {
+			thief := on.visitor()
+			thief.client.Jar.SetCookies(address, as.client.Jar.Cookies(address))
+			return thief.get("/console").title()
+		}
+		stolen := at.visitor()
+		stolen.client.Jar.SetCookies(address, ann.client.Jar.Cookies(address))
+		require.Equal(t, "Overview", open(h, stolen))
+		require.Equal(t, "Log in", ann.submit(ann.get("/console"), "/console/logout", nil).title())
+		restarted := h.startAnother(h.db.URL)
+		for _, on := range []*harness{h, replica, restarted} {
+			require.Equal(t, "Log in", open(on, stolen))
+			require.Equal(t, "Overview", open(on, other))
+		}
+	}
+	require.Equal(t, "2", h.one(`SELECT count(*)::text FROM guard.idempotency_keys
+		WHERE expires_at - now() BETWEEN interval '7 hours' AND interval '8 hours'`))
+}
+
+// nginx sends the console's own address as Host, unless it is told otherwise.
+func TestGatewayWithALoopbackHost(t *testing.T) {
+	t.Parallel()
+	guest := setup(t).visitor()
+	guest.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	login, form := guest.get("/console/login"), url.Values{"name": {"ann"}, "password": {password}}
+	guest.header = http.Header{"Sec-Fetch-Site": {"same-origin"}, "Origin": {"http://console.example"}}
+	require.Contains(t, guest.submit(login, "/console/login", form).text(), "This page came over plain HTTP")
+	guest.header.Set("Origin", "https://console.example")
+	require.Regexp(t, `^payonce_console=.*; Secure;`, guest.submit(login, "/console/login", form).header.Get("Set-Cookie"))
+}
+
+func TestNobodyMayRefundWithoutAListOfOperators(t *testing.T) {
+	t.Parallel()
+	loopback := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	h := setupWith(t, console.Access{UserHeader: "X-User", TrustedProxies: loopback}, pgtest.New(t))
+	require.Equal(t, http.StatusCreated, h.charge("a", "order-a"))
+	intern := h.visitor()
+	intern.header.Set("X-User", "intern")
+	require.Equal(t, http.StatusOK, intern.get("/console/order?id=order-a").status)
 	address, err := url.Parse(h.server.URL)
 	require.NoError(t, err)
-	stolen := h.visitor()
-	stolen.client.Jar.SetCookies(address, ann.client.Jar.Cookies(address))
-	require.Equal(t, "Overview", stolen.get("/console").title())
-	require.Equal(t, "Log in", ann.submit(ann.get("/console"), "/console/logout", nil).title())
-	require.Equal(t, "Log in", stolen.get("/console").title())
+	form := url.Values{"form_token": {intern.client.Jar.Cookies(address)[0].Value}, "id": {"order-a"}, "amount": {"1"}}
+	refused := intern.do(http.MethodPost, "/console/refund", form)
+	require.Equal(t, http.StatusForbidden, refused.status)
+	require.Contains(t, refused.text(), "You may look at everything here, but not change anything")
 }
 
 func TestLoginGoesWhereItWasAskedFor(t *testing.T) {
@@ -199,7 +262,8 @@ func (name asHost) RoundTrip(r *http.Request) (*http.Response, error) {
 func TestProxyNamesTheUser(t *testing.T) {
 	t.Parallel()
 	loopback := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-	h := setupWith(t, console.Access{UserHeader: "X-Forwarded-User", TrustedProxies: loopback}, pgtest.New(t))
+	access := console.Access{UserHeader: "X-Forwarded-User", TrustedProxies: loopback, Operators: []string{"*"}}
+	h := setupWith(t, access, pgtest.New(t))
 	h.chargeInDoubt("pay-1", "order-1")
 	v := h.visitor()
 	page := v.get("/console")

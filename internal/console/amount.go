@@ -23,7 +23,7 @@ var (
 	// amountPattern matches a number with an optional currency: ¥12.34, 12.34 CNY, 12.34元.
 	amountPattern = regexp.MustCompile(`^(\pL*\p{Sc}?|\pL+) ?([0-9](?:[0-9.,' ]*[0-9])?) ?(\p{Sc}|\pL*)$`)
 	// groupedPattern matches an integer with one kind of thousands separator.
-	groupedPattern = regexp.MustCompile(`^[0-9]{1,3}(?:(?:,[0-9]{3})+|(?:\.[0-9]{3})+|(?:'[0-9]{3})+|(?: [0-9]{3})+)$`)
+	groupedPattern = regexp.MustCompile(`^[1-9][0-9]{0,2}(?:(?:,[0-9]{3})+|(?:\.[0-9]{3})+|(?:'[0-9]{3})+|(?: [0-9]{3})+)$`)
 )
 
 // currencySigns are the symbols and names that people write instead of a currency code.
@@ -103,8 +103,8 @@ func normalizeNumber(text string, decimals int) (string, bool) {
 		return number + "." + fraction, ok && !strings.Contains(whole, text[last:last+1])
 	}
 	// The last separator is repeated, or what follows it is not a valid fraction, so read it as a thousands separator.
-	// But reject a single point: 12.345 CNY is more likely a typo for 12.34 than a way to write 12345.
-	if alone && text[last] == '.' {
+	// But reject a single one that may be a decimal mark: 12.345 or 12,345 CNY may be a typo for 12.34.
+	if alone && (text[last] == '.' || decimals > 0) {
 		return "", false
 	}
 	return bare(text)

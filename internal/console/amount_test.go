@@ -14,7 +14,7 @@ func TestReadAmount(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]int64{
 		"12.34": 1234, "12,34": 1234, "¥12.34": 1234, "￥12.34": 1234, "１２．３４": 1234, "１２，３４元": 1234, " 12.34 CNY ": 1234, "cny 12.34": 1234,
-		"12": 1200, "12.3": 1230, "0.01": 1, "1,234.56": 123456, "1.234,56": 123456, "1 234,56": 123456, "1'234.56": 123456, "1,234": 123400,
+		"12": 1200, "12.3": 1230, "0.01": 1, "1,234.56": 123456, "1.234,56": 123456, "1 234,56": 123456, "1'234.56": 123456,
 		"1,234,567": 123456700, "12.34元": 1234, "RMB12": 1200, "007": 700,
 	} {
 		got, err := readAmount(text, "CNY")
@@ -25,6 +25,7 @@ func TestReadAmount(t *testing.T) {
 		"": errNoAmount, "  ": errNoAmount, "0": errNoAmount, "0.00": errNoAmount, "1.234": errUnclearAmount, "12.345": errUnclearAmount, "-5": errUnclearAmount,
 		"12.": errUnclearAmount, ".5": errUnclearAmount, "1,23,4": errUnclearAmount, "12,34,56": errUnclearAmount, "1.2.3": errUnclearAmount, "1,234.5,6": errUnclearAmount,
 		"1e3": errUnclearAmount, "twelve": errUnclearAmount, "1/2": errUnclearAmount, "99999999999999999999": errUnclearAmount, "12\x00": errUnclearAmount,
+		"0,500": errUnclearAmount, "6,955": errUnclearAmount, "0,500.00": errUnclearAmount,
 		"$12": errOtherCurrency, "12 USD": errOtherCurrency, "12 apples": errOtherCurrency, "1,234.567": errUnclearAmount, "1 2": errUnclearAmount,
 	} {
 		_, err := readAmount(text, "CNY")
@@ -33,8 +34,10 @@ func TestReadAmount(t *testing.T) {
 	yen, err := readAmount("¥1,000", "JPY")
 	require.NoError(t, err)
 	require.EqualValues(t, 1000, yen.Amount)
-	_, err = readAmount("1000.00", "JPY")
-	require.ErrorIs(t, err, errUnclearAmount)
+	for _, text := range []string{"1000.00", "0,500"} {
+		_, err = readAmount(text, "JPY")
+		require.ErrorIs(t, err, errUnclearAmount, text)
+	}
 	for text, want := range map[string]int64{"0,123": 123, "1234.567": 1234567, "1.5": 1500} {
 		dinar, err := readAmount(text, "KWD")
 		require.NoError(t, err, text)

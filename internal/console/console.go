@@ -44,6 +44,8 @@ type Options struct {
 	KeysOnly bool
 	// Pool connects as the owner of the schemas.
 	Pool *pgxpool.Pool
+	// Primary records logouts, because Pool may lead to a read replica. If it is nil, Pool records them.
+	Primary *pgxpool.Pool
 	// Reconciler runs the status queries that operators request.
 	Reconciler *reconciler.Reconciler
 	// Refund makes refunds. If it is nil, the console offers none.

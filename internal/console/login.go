@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
@@ -88,7 +89,9 @@ func (c *Console) logIn(v *visit) error {
 
 func (c *Console) logOut(v *visit) error {
 	if v.login != nil {
-		v.login.end(v.session, time.Now())
+		if _, err := cmp.Or(c.Primary, c.Pool).Exec(v.r.Context(), logOutSQL, v.session.ID, sessionLife); err != nil {
+			return err
+		}
 	}
 	http.SetCookie(v.w, cookieFor(v.r, sessionCookie, "", -1))
 	v.redirect(Root + "/login")

@@ -104,19 +104,18 @@ func TestSessions(t *testing.T) {
 	require.NoError(t, err)
 	found, ok := ours.read(token, now.Add(sessionLife-time.Second))
 	require.True(t, ok)
-	require.Equal(t, "ann", found.Name)
+	require.Equal(t, "ann", found.Subject)
 	_, ok = ours.read(token, now.Add(sessionLife))
 	require.False(t, ok, "its life is over")
 	_, ok = newSessions("another password", true).read(token, now)
 	require.False(t, ok, "the password has changed")
 	_, ok = newSessions("a password of tests", true).read(token, now)
 	require.True(t, ok, "another server with the same password")
-	payload, signature, _ := strings.Cut(token, ".")
-	for _, forged := range []string{payload + "x." + signature, payload + ".", payload, "." + signature, token + "A"} {
+	parts := strings.Split(token, ".")
+	signed, signature := parts[0]+"."+parts[1], parts[2]
+	unsigned := "eyJhbGciOiJub25lIn0." + parts[1] + "." // its header is {"alg":"none"}
+	for _, forged := range []string{signed + "x." + signature, signed + ".", signed, unsigned, token + "A"} {
 		_, ok = ours.read(forged, now)
 		require.False(t, ok, forged)
 	}
-	ours.end(found, now)
-	_, ok = ours.read(token, now)
-	require.False(t, ok, "logged out")
 }

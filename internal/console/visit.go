@@ -70,9 +70,9 @@ func (c *Console) public(serve func(*visit) error) http.HandlerFunc {
 		if v.switchLanguage() {
 			return
 		}
-		// Authenticate before the timeout starts. The first time that a server checks a session cookie, it derives the
-		// signing key from the password, which is deliberately slow.
-		v.identify()
+		// Read the cookie before the timeout starts. The first time that a server checks one, it derives the signing
+		// key from the password, which is deliberately slow.
+		login, session := v.readSession()
 		// A GET or HEAD request is cancelled when the client disconnects. A request that changes data runs to
 		// completion.
 		ctx := context.WithoutCancel(r.Context())
@@ -86,7 +86,10 @@ func (c *Console) public(serve func(*visit) error) http.HandlerFunc {
 			ctx = looking
 		}
 		v.r = r.WithContext(ctx)
-		err := v.readForm()
+		err := v.identify(login, session) //nolint:contextcheck // each request has its own context
+		if err == nil {
+			err = v.readForm()
+		}
 		if err == nil {
 			err = serve(v)
 		}
@@ -139,21 +142,33 @@ func (v *visit) reads() bool { return reads(v.r) }
 
 func reads(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }
 
-// identify authenticates the user by the reverse proxy's header, or else by the session cookie.
-func (v *visit) identify() {
-	if v.person = v.Access.proxyUser(v.r); v.person != "" {
-		v.canWrite = v.Access.canWrite(v.person)
-		return
-	}
-	cookie, err := v.r.Cookie(cookieName(v.r, sessionCookie))
-	if err != nil {
-		return
-	}
-	for _, login := range v.logins {
-		if found, ok := login.read(cookie.Value, time.Now()); ok {
-			v.session, v.person, v.login, v.canWrite = found, found.Name, login, login.canWrite
+// readSession returns the session in the request's cookie, and the password's login that issued it, or nil.
+func (v *visit) readSession() (*sessions, session) {
+	if cookie, err := v.r.Cookie(cookieName(v.r, sessionCookie)); err == nil {
+		for _, login := range v.logins {
+			if found, ok := login.read(cookie.Value, time.Now()); ok {
+				return login, found
+			}
 		}
 	}
+	return nil, session{}
+}
+
+// identify authenticates the user by the reverse proxy's header, or else by a session that has not been logged out.
+func (v *visit) identify(login *sessions, found session) error {
+	if v.person = v.Access.proxyUser(v.r); v.person != "" {
+		v.canWrite = v.Access.canWrite(v.person)
+		return nil
+	}
+	if login == nil {
+		return nil
+	}
+	var isLoggedOut bool
+	if err := v.Pool.QueryRow(v.r.Context(), isLoggedOutSQL, found.ID).Scan(&isLoggedOut); err != nil || isLoggedOut {
+		return err
+	}
+	v.session, v.person, v.login, v.canWrite = found, found.Subject, login, login.canWrite
+	return nil
 }
 
 // rejection is an error that is shown as a page with this status and text.

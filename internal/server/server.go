@@ -130,7 +130,8 @@ func OpenBooks(pool *pgxpool.Pool, set merchants.Set, prefix string, fees reconc
 // NewConsole creates the console of this server. pool must connect as the owner of the schemas.
 func (s *Server) NewConsole(ctx context.Context, pool *pgxpool.Pool, access console.Access) (*console.Console, error) {
 	return console.New(ctx, console.Options{
-		Access: access, Pool: pool, Reconciler: s.Reconciler, Refund: s.Service.RefundOrder, Respond: api.Stored,
+		Access: access, Pool: pool, Primary: s.pool,
+		Reconciler: s.Reconciler, Refund: s.Service.RefundOrder, Respond: api.Stored,
 		Figures: s.API.Figures, Metrics: s.Service.Metrics(), Books: s.Books, Log: s.log,
 	})
 }

@@ -53,7 +53,7 @@ func (f facts) consolePages(t *testing.T, program string, db *pgtest.DB) {
 		Binary: program, Dir: folder(t), Name: "pages",
 		Args: []string{
 			"serve", "--console-user-header", "X-User", "--console-trusted-proxies", "127.0.0.1",
-			"--console-database-url", db.URL,
+			"--console-operators", "ann", "--console-database-url", db.URL,
 		},
 		Environment: append(servertest.StartSimulator(t, nowhere).Environment(nowhere), "PAYONCE_DATABASE_URL="+db.AppURL),
 	})

@@ -77,6 +77,7 @@ func openShop(t *testing.T) *shop {
 	t.Cleanup(s.owner.Close)
 	s.console, err = s.served.NewConsole(ctx, s.owner, console.Access{
 		UserHeader: "X-User", TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
+		Operators: []string{"ann"},
 	})
 	require.NoError(t, err)
 	routes.Handle("/", s.served.API)
