@@ -1,7 +1,7 @@
 service: shop                       # keeps this service's keys apart from others' in the database
 defaults:
   guard: optional                   # a request without a key is forwarded unguarded
-  scope: header:Authorization       # identifies the caller; a retry with a renewed token would pay twice
+  scope: header:X-User-Id           # identifies the caller; your gateway sets it, and removes a client's own
   timeout: 20s
 routes:
   - path: /payments

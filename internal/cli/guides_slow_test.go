@@ -81,7 +81,7 @@ func TestGuides(t *testing.T) {
 			`grep -q '"tea-shop":{[^}]*LINK_LIFETIME":"30m"' .payonce/keys/simulator.json`,
 		"saved card": "start payonce dev\n{\n" + read("psp/simulator.md", "/attach") + `} | grep '"customer":"cus_.*"id":"pm_'`,
 		"proxy": read("proxy.md", "payonce proxy") +
-			`for _ in 1 2; do curl -si -d '' -H 'Authorization: a' -H 'Idempotency-Key: 1' 127.0.0.1:8080; done | grep 'Idempotency-Replayed: true'`,
+			`for _ in 1 2; do curl -si -d '' -H 'X-User-Id: a' -H 'Idempotency-Key: 1' 127.0.0.1:8080; done | grep 'Idempotency-Replayed: true'`,
 		"restore": simulator + read("psp/simulator.md", "pg_dump") + "wait $!; PAYONCE_DATABASE_URL=$SECOND_URL\n" +
 			read("failover.md", "pg_restore") + "start payonce serve\n" + read("failover.md", "--wait") + awaitPaid,
 	} {

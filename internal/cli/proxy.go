@@ -43,7 +43,7 @@ func newProxy() *cobra.Command {
 change something needs an Idempotency-Key: the first with a key reaches the
 service, each retry gets the stored response. docs/proxy.md has the routes file.
 
-  payonce proxy --upstream http://127.0.0.1:9000 --listen 127.0.0.1:8080`,
+  payonce proxy --upstream http://127.0.0.1:9000 --routes routes.yaml`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			log := newLog()
@@ -67,7 +67,7 @@ func (s *proxySettings) proxyFlags(flags *pflag.FlagSet) {
 	s.listenerFlags(flags)
 	s.tlsFlags(flags)
 	flags.StringVar(&s.upstream, "upstream", "", "URL of the service; a path in it is put before every path")
-	flags.StringVar(&s.routes, "routes", "", "routes file; empty: every request that may change something needs a key")
+	flags.StringVar(&s.routes, "routes", "", "routes file, with at least service and defaults.scope; required")
 	flags.StringVar(&s.probeListen, "probe-listen", "", "address of /healthz, /readyz and /metrics; empty: none")
 	limits := proxy.DefaultConnections()
 	flags.DurationVar(&s.connections.Dial, "upstream-dial", limits.Dial, "timeout for connecting to the service")
@@ -192,7 +192,7 @@ func (s *proxySettings) openPool(ctx context.Context, url string) (*pgxpool.Pool
 
 func (s *proxySettings) readRoutes() (proxy.Config, error) {
 	if s.routes == "" {
-		return proxy.DefaultConfig(), nil
+		return proxy.Config{}, fmt.Errorf("--routes is required: %w", proxy.ErrScopeUnset)
 	}
 	text, err := os.ReadFile(s.routes)
 	if err != nil {

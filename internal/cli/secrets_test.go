@@ -102,7 +102,7 @@ func TestNoCommandPrintsAMalformedDatabaseURL(t *testing.T) {
 	} {
 		for _, line := range []string{
 			"migrate", "doctor", "console", "keys list", "orders list", "stock list", "recover", "apikey list",
-			"proxy --upstream http://" + closed,
+			"proxy " + proxyRoutes + " --upstream http://" + closed,
 		} {
 			text, code := command(t, "", append(strings.Fields(line), "--database-url", url)...)
 			require.Equal(t, exitFailed, code, text)

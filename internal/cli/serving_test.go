@@ -119,13 +119,17 @@ func (s *shop) countLedger(kind string) (count int) {
 	return count
 }
 
+const proxyRoutes = "--routes=testdata/routes.yaml"
+
 // proxy runs payonce proxy with these flags in this process, in front of a service that responds 201.
 func (s *shop) proxy(args ...string) (stop func() error, err error) {
 	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusCreated) }))
 	s.t.Cleanup(upstream.Close)
 	settings, flags := new(proxySettings), pflag.NewFlagSet("proxy", pflag.ContinueOnError)
 	settings.proxyFlags(flags)
-	require.NoError(s.t, flags.Parse(append([]string{"--listen", "127.0.0.1:0", "--database-url", s.db.AppURL, "--upstream", upstream.URL}, args...)))
+	require.NoError(s.t, flags.Parse(append([]string{
+		"--listen", "127.0.0.1:0", "--database-url", s.db.AppURL, "--upstream", upstream.URL, proxyRoutes,
+	}, args...)))
 	s.address, stop, err = runUntilStopped(s.t, func(ctx context.Context, ready func(_, _ string) error) error {
 		return settings.proxy(ctx, slog.New(slog.DiscardHandler), ready)
 	})

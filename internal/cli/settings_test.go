@@ -61,14 +61,18 @@ func TestMistakesGetAdvice(t *testing.T) {
 	empty, newer := pgtest.Empty(t), pgtest.New(t)
 	_, err := newer.Conn(t).Exec(t.Context(), "UPDATE public.payonce_schema_version SET version = version + 1")
 	require.NoError(t, err)
+	proxy := func(upstream, database string) []string {
+		return []string{"proxy", proxyRoutes, "--upstream", upstream, "--database-url", database}
+	}
 	for says, args := range map[string][]string{
 		"unknown flag: --port (see payonce serve --help)": {"serve", "--port", "80"},
 		"payonce is not installed in this database":       {"keys", "list", "--database-url", empty.URL},
 		"(SQLSTATE 42501): connect as the owner":          {"migrate", "--database-url", empty.AppURL},
 		"a newer payonce has migrated the database":       {"migrate", "--database-url", newer.URL},
-		"Use the newer one":                               {"proxy", "--upstream", "http://" + freeport.Closed(), "--database-url", newer.URL},
-		"the guard is missing or too old":                 {"proxy", "--upstream", "http://" + freeport.Closed(), "--database-url", empty.AppURL},
-		"--upstream must be http://HOST or https://HOST":  {"proxy", "--upstream", "127.0.0.1:9000", "--database-url", empty.URL},
+		"Use the newer one":                               proxy("http://"+freeport.Closed(), newer.URL),
+		"the guard is missing or too old":                 proxy("http://"+freeport.Closed(), empty.AppURL),
+		"--upstream must be http://HOST or https://HOST":  proxy("127.0.0.1:9000", empty.URL),
+		"keep its stored keys with {service: upstream":    {"proxy", "--upstream", "http://" + freeport.Closed()},
 	} {
 		text, code := command(t, "", args...)
 		require.Equal(t, exitFailed, code)

@@ -63,7 +63,7 @@ type process struct {
 func (s *setup) start(program, upstreamURL, routes string, flags ...string) *process {
 	s.t.Helper()
 	file := filepath.Join(s.t.TempDir(), "routes.yaml")
-	require.NoError(s.t, os.WriteFile(file, []byte(routes), 0o600))
+	require.NoError(s.t, os.WriteFile(file, completeRoutes(s.t, routes), 0o600))
 	arguments := append([]string{
 		"proxy", "--upstream", upstreamURL, "--routes", file, "--listen", "127.0.0.1:0", "--database-url", s.db.AppURL,
 	}, flags...)

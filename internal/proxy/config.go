@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/gorilla/mux"
 	"go.yaml.in/yaml/v3"
@@ -129,102 +128,85 @@ type Config struct {
 	Routes []Route `yaml:"routes"`
 }
 
-// DefaultConfig guards every request with an unsafe method, and scopes keys by the caller's credential.
-func DefaultConfig() Config {
+// newConfig returns the settings that a routes file may omit.
+func newConfig() Config {
 	return Config{
-		Service: "upstream", BufferLimit: 32 << 20,
+		BufferLimit: 32 << 20,
 		Defaults: Rule{
 			Guard: Required, KeyTTL: 24 * time.Hour, Lease: time.Minute, Timeout: 30 * time.Second, Fingerprint: Raw,
-			Scope:       Scope{Sources: []Source{{From: FromHeader, Name: "Authorization"}}},
 			AnswerLimit: 8 << 20, RequestLimit: 1 << 20, UploadTimeout: 30 * time.Second,
 		},
 	}
 }
 
+// ErrScopeUnset says what every routes file needs. No default could be right: a scope that changes between retries runs
+// them again, and a scope that callers or services share replays one's response to another.
+var ErrScopeUnset = errors.New("a routes file must set service, a name for the upstream, and defaults.scope, which " +
+	"identifies a caller in each of its retries; see docs/proxy.md#choosing-a-scope. If this proxy has run without " +
+	"one of them, keep its stored keys with {service: upstream, defaults: {scope: 'header:Authorization'}}, and then " +
+	"see docs/proxy.md#changing-the-scope")
+
 // ParseConfig parses a routes file. The error for an unknown setting or an invalid value includes its line.
-func ParseConfig(content []byte) (Config, error) {
-	text, err := textfile.Decode(content)
+func ParseConfig(file []byte) (Config, error) {
+	config, err := parse(file)
 	if err != nil {
 		return Config{}, fmt.Errorf("read the routes file: %w", err)
 	}
-	foreign := textfile.Check(text)
-	if foreign == nil {
-		return parse(text)
-	}
-	// The file is not UTF-8, which is harmless if its non-ASCII bytes occur only in comments. To find out, replace
-	// those bytes in two different ways, and check that both versions parse to the same result.
-	config, err := parse(replaceNonASCII(text, 'x'))
-	other, otherErr := parse(replaceNonASCII(text, 'y'))
-	if fmt.Sprint(err) != fmt.Sprint(otherErr) || !reflect.DeepEqual(config, other) {
-		return Config{}, fmt.Errorf("read the routes file: %w", foreign)
-	}
-	return config, err
+	return config, nil
 }
 
-// replaceNonASCII replaces each non-ASCII byte with a letter.
-func replaceNonASCII(text []byte, letter byte) []byte {
-	text = bytes.Clone(text)
-	for i, each := range text {
-		if each >= utf8.RuneSelf {
-			text[i] = letter
-		}
+func parse(file []byte) (Config, error) {
+	text, err := textfile.DecodeSettings(file)
+	if err != nil {
+		return Config{}, err
 	}
-	return text
-}
-
-func parse(text []byte) (Config, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	var document yaml.Node
 	var content any
-	err := decoder.Decode(&document)
-	if err == nil {
+	if err = decoder.Decode(&document); err == nil {
 		err = document.Decode(&content) // refuses repeated names and cyclic aliases
 	}
-	if err == nil {
-		err = normalizeSetting("the file", document.Content[0], reflect.TypeFor[Config]())
-	}
 	if err != nil && !errors.Is(err, io.EOF) {
-		return Config{}, fmt.Errorf("read the routes file: %w", textfile.ExplainYAML(text, err))
+		return Config{}, textfile.ExplainYAML(text, err)
 	}
 	if content == nil {
-		// Reject an empty file, which a failed deployment can leave behind. Falling back to the defaults could change
-		// the scopes, and a retry would then miss its key and pay again.
-		return Config{}, errors.New("read the routes file: it is empty; write {} to use the defaults")
+		return Config{}, fmt.Errorf("it is empty: %w", ErrScopeUnset)
+	}
+	if err = checkValues("the file", &document); err == nil {
+		err = normalizeSetting("the file", document.Content[0], reflect.TypeFor[Config]())
+	}
+	if err != nil {
+		return Config{}, textfile.ExplainYAML(text, err)
 	}
 	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
-		return Config{}, errors.New("read the routes file: it has more than one YAML document")
+		return Config{}, errors.New("it has more than one YAML document")
 	}
 	// Decode on top of the defaults, so that omitted settings keep their default values.
 	var lines struct {
 		Defaults yaml.Node   `yaml:"defaults"`
 		Routes   []yaml.Node `yaml:"routes"`
 	}
-	config := DefaultConfig()
+	config := newConfig()
 	if err := errors.Join(document.Decode(&lines), document.Decode(&config)); err != nil {
-		return Config{}, fmt.Errorf("read the routes file: %w", textfile.ExplainYAML(text, err))
+		return Config{}, textfile.ExplainYAML(text, err)
 	}
 	if err := config.check(); err != nil {
-		return Config{}, fmt.Errorf("read the routes file: %w", err)
+		return Config{}, err
 	}
 	if err := config.Defaults.check(); err != nil {
-		return Config{}, fmt.Errorf("read the routes file: line %d: defaults: %w", lines.Defaults.Line, err)
+		return Config{}, fmt.Errorf("line %d: defaults: %w", lines.Defaults.Line, err)
 	}
 	for i := range config.Routes {
 		route := Route{Rule: config.Defaults}
 		route.Ends = maps.Clone(config.Defaults.Ends)
 		node := &lines.Routes[i]
 		if err := node.Decode(&route); err != nil {
-			return Config{}, fmt.Errorf("read the routes file: %w", err)
+			return Config{}, err
 		}
 		if err := route.check(); err != nil {
-			return Config{}, fmt.Errorf("read the routes file: line %d: route %s: %w", node.Line, route.Path, err)
+			return Config{}, fmt.Errorf("line %d: route %s: %w", node.Line, route.Path, err)
 		}
 		config.Routes[i] = route
-	}
-	for i, route := range config.Routes {
-		if err := config.checkSyntax(&route); err != nil {
-			return Config{}, fmt.Errorf("read the routes file: line %d: route %s: %w", lines.Routes[i].Line, route.Path, err)
-		}
 	}
 	return config, nil
 }
@@ -236,8 +218,10 @@ func (c *Config) check() error {
 	if c.BufferLimit < 0 {
 		return errors.New("buffer_limit must be a size such as 64MB")
 	}
-	if c.Service == "" || len(c.Service) > maxService || !httpserver.Printable(c.Service) ||
-		strings.Contains(c.Service, "/") {
+	if c.Service == "" || len(c.Defaults.Scope.Sources) == 0 {
+		return ErrScopeUnset
+	}
+	if len(c.Service) > maxService || !httpserver.Printable(c.Service) || strings.Contains(c.Service, "/") {
 		return fmt.Errorf("service must have 1 to %d printable ASCII characters and no /", maxService)
 	}
 	return nil
@@ -249,6 +233,11 @@ func (r *Route) check() error {
 	}
 	if _, err := pathPattern(r.Path); err != nil {
 		return fmt.Errorf("path: %w", err)
+	}
+	// Such a path is not translated silently, because that could change the scope of stored keys.
+	if spelling := respellPath(r.Path); spelling != r.Path {
+		return fmt.Errorf("the path is in another router's syntax, and would miss requests: write %q, or delete the "+
+			"route if they must keep the scope that they have had", spelling)
 	}
 	for i, method := range r.Methods {
 		if r.Methods[i] = strings.ToUpper(method); !httpguts.ValidHeaderFieldName(method) {

@@ -21,6 +21,6 @@ func TestACopiedRoutesFileIsRejectedWithItsCause(t *testing.T) {
 		_, err := proxy.ParseConfig([]byte(content))
 		require.ErrorContains(t, err, want)
 	}
-	_, err := proxy.ParseConfig([]byte("service: shop # a\u00a0b\n"))
+	_, err := proxy.ParseConfig([]byte("service: shop # a\u00a0b\n" + scopeLine))
 	require.NoError(t, err)
 }

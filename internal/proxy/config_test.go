@@ -1,6 +1,7 @@
 package proxy_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -13,23 +14,44 @@ import (
 	"github.com/payonce/payonce/internal/proxy"
 )
 
-func TestConfigDefaults(t *testing.T) {
+const scopeLine = "defaults: {scope: 'header:X-User-Id'}\n"
+
+func TestServiceAndScopeAreRequired(t *testing.T) {
 	t.Parallel()
-	config, err := proxy.ParseConfig([]byte("{}"))
-	require.NoError(t, err)
-	require.Equal(t, proxy.DefaultConfig(), config)
+	for _, text := range []string{
+		"", "{}", "service: shop", scopeLine, "service: ''\n" + scopeLine,
+		"service: shop\nroutes: [{path: /pay, scope: 'fixed:a'}]",
+	} {
+		_, err := proxy.ParseConfig([]byte(text))
+		require.ErrorIs(t, err, proxy.ErrScopeUnset, text)
+	}
+}
+
+func TestEmptyValuesAreRefused(t *testing.T) {
+	t.Parallel()
+	for text, told := range map[string]string{
+		"service:\n" + scopeLine:                   "line 1: service",
+		"service: a\ndefaults:\n  scope:\n":        "line 3: scope",
+		"routes:\n  - path: /a\n    scope: null\n": "line 3: scope",
+		"routes:":                              "line 1: routes",
+		"defaults: {key_ttl: ~}":               "line 1: key_ttl",
+		"defaults: {scope: ['fixed:a', null]}": "line 1: scope",
+		"defaults: {ends: {'500': }}":          "line 1: 500",
+	} {
+		_, err := proxy.ParseConfig([]byte(text))
+		require.ErrorContains(t, err, told+" has an empty value", text)
+	}
 }
 
 // A routes file is read correctly in the encodings that editors on Windows use.
 func TestRoutesInOtherEncodings(t *testing.T) {
 	t.Parallel()
-	const text = "# 支付\nservice: shop\n"
+	const text = "# 支付\nservice: shop\n" + scopeLine
 	want, err := proxy.ParseConfig([]byte(text))
 	require.NoError(t, err)
 	for name, saved := range map[string]encoding.Encoding{
 		"UTF-8 with a mark": unicode.UTF8BOM, "UTF-16": unicode.UTF16(unicode.LittleEndian, unicode.UseBOM),
-		"UTF-16 without a mark": unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM),
-		"GBK":                   simplifiedchinese.GBK, "Big5": traditionalchinese.Big5,
+		"GBK": simplifiedchinese.GBK, "Big5": traditionalchinese.Big5,
 	} {
 		content, err := saved.NewEncoder().Bytes([]byte(text))
 		require.NoError(t, err, name)
@@ -39,19 +61,21 @@ func TestRoutesInOtherEncodings(t *testing.T) {
 		content, err = saved.NewEncoder().Bytes([]byte(text + "rout: []"))
 		require.NoError(t, err, name)
 		_, err = proxy.ParseConfig(content)
-		require.ErrorContains(t, err, "line 3: field rout not found", name)
+		require.ErrorContains(t, err, "line 4: field rout not found", name)
 	}
 	path, err := simplifiedchinese.GBK.NewEncoder().String("routes:\n  - {path: /支付}\n")
 	require.NoError(t, err)
 	_, err = proxy.ParseConfig([]byte(path))
-	require.ErrorContains(t, err, "line 2: the text is not UTF-8 but looks like GBK")
+	require.ErrorContains(t, err, "line 2: the text is not UTF-8")
 }
 
 // A route inherits the defaults. Its own settings affect neither the defaults nor other routes.
 func TestRoutesInherit(t *testing.T) {
 	t.Parallel()
 	config, err := proxy.ParseConfig([]byte(`
+service: shop
 defaults:
+  scope: fixed:shop
   key_ttl: 48h
   ends: {"500": in_doubt}
   store_headers: [x-cost]
@@ -81,7 +105,6 @@ func TestConfigMistakes(t *testing.T) {
 		"# nothing\n":                                "it is empty",
 		"---\n":                                      "it is empty",
 		"null":                                       "it is empty",
-		"\xff\xfe#":                                  "begins as UTF-16",
 		"defaults: {scope: []}":                      "line 1: scope needs at least one source that is not optional-header",
 		"defaults: {scope: optional-header:a}":       "line 1: scope needs at least one source that is not optional-header",
 		"defaults: {scope: [a]}":                     "line 1: scope must be header:NAME",
@@ -90,7 +113,6 @@ func TestConfigMistakes(t *testing.T) {
 		"a: [":                                       "line 1: did not find",
 		"{}\n---\n{}":                                "more than one YAML document",
 		"service: a/b":                               "service must have 1 to 64",
-		"service: ''":                                "service must have 1 to 64",
 		"defaults: {guard: maybe}":                   `line 1: guard must be one of [required optional off], not "maybe"`,
 		"defaults: {fingerprint: md5}":               "line 1: fingerprint must be one of",
 		"defaults: {scope: header}":                  "line 1: scope must be header:NAME",
@@ -126,6 +148,16 @@ func TestConfigMistakes(t *testing.T) {
 		"routes:\n  - path: /a\n    ends: {cut: no}": "line 3: an end must be one of",
 		"defaults: {fingerprint: fields, fingerprint_fields: [amount]}": `fingerprint_fields: "amount" is not a JSON pointer`,
 	} {
+		// Add the required settings without moving a line.
+		switch {
+		case strings.HasPrefix(text, "defaults: {scope"):
+		case strings.HasPrefix(text, "defaults: {"):
+			text = strings.Replace(text, "{", "{scope: 'fixed:a', ", 1) + "\nservice: shop"
+		case strings.HasPrefix(text, "routes:"):
+			text += "\nservice: shop\n" + scopeLine
+		case strings.HasPrefix(text, "service:"):
+			text += "\n" + scopeLine
+		}
 		_, err := proxy.ParseConfig([]byte(text))
 		require.ErrorContains(t, err, told, text)
 		require.ErrorContains(t, err, "read the routes file", text)
@@ -134,7 +166,7 @@ func TestConfigMistakes(t *testing.T) {
 
 func TestConfigUnits(t *testing.T) {
 	t.Parallel()
-	config, err := proxy.ParseConfig([]byte(`
+	config, err := proxy.ParseConfig([]byte(scopeLine + `service: shop
 routes:
   - &first {path: /a, key_ttl: 7d, wait: 0, request_limit: &size "2MB", answer_limit: 1_000}
   - {<<: *first, path: /b, answer_limit: *size}

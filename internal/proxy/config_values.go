@@ -7,11 +7,32 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/payonce/payonce/internal/config/units"
 )
+
+// checkValues refuses text that was not UTF-8, and empty values. A template's unset variable leaves a value empty, and
+// the default in its place could change a scope.
+func checkValues(name string, node *yaml.Node) error {
+	switch {
+	case node.ShortTag() == "!!null":
+		return fmt.Errorf("line %d: %s has an empty value: give it one, or delete it", node.Line, name)
+	case strings.ContainsRune(node.Value, utf8.RuneError):
+		return fmt.Errorf("line %d: the text is not UTF-8: save the file as UTF-8", node.Line)
+	}
+	for i, child := range node.Content {
+		if node.Kind == yaml.MappingNode && i%2 == 1 {
+			name = node.Content[i-1].Value
+		}
+		if err := checkValues(name, child); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // normalizeSetting checks a node of the routes file against the type that it will be decoded into, so that an error
 // can name the setting. It rewrites durations and sizes into the forms that the YAML decoder reads.
@@ -21,7 +42,7 @@ func normalizeSetting(name string, node *yaml.Node, target reflect.Type) error {
 		node = node.Alias
 	}
 	switch {
-	case node.ShortTag() == "!!null", reflect.PointerTo(target).Implements(reflect.TypeFor[yaml.Unmarshaler]()):
+	case reflect.PointerTo(target).Implements(reflect.TypeFor[yaml.Unmarshaler]()):
 		return nil
 	case target.Kind() == reflect.Struct && node.Kind == yaml.MappingNode:
 		return normalizeFields(node, target)

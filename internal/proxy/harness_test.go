@@ -3,7 +3,6 @@ package proxy_test
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
@@ -171,10 +171,30 @@ func newService(t *testing.T) *setup {
 	return s
 }
 
+// completeRoutes adds the required settings to a routes file that lacks them.
+func completeRoutes(t *testing.T, routes string) []byte {
+	t.Helper()
+	file := struct {
+		Service  string         `yaml:"service"`
+		Defaults map[string]any `yaml:"defaults"`
+		Rest     map[string]any `yaml:",inline"`
+	}{Service: "upstream", Defaults: map[string]any{"scope": "header:Authorization"}}
+	require.NoError(t, yaml.Unmarshal([]byte(routes), &file))
+	text, err := yaml.Marshal(file)
+	require.NoError(t, err)
+	return text
+}
+
+func parseRoutes(t *testing.T, routes string) proxy.Config {
+	t.Helper()
+	config, err := proxy.ParseConfig(completeRoutes(t, routes))
+	require.NoError(t, err)
+	return config
+}
+
 func (s *setup) serve(upstreamURL, routes string, log *slog.Logger) {
 	s.t.Helper()
-	config, err := proxy.ParseConfig([]byte(cmp.Or(routes, "{}")))
-	require.NoError(s.t, err)
+	config := parseRoutes(s.t, routes)
 	database, err := pgxpool.ParseConfig(s.db.AppURL)
 	require.NoError(s.t, err)
 	s.tracing.Pool(database)

@@ -67,20 +67,19 @@ type Proxy struct {
 	config   Config
 	// claims and ends are queues of database calls. claims takes new claims, which give up after busyWait if every
 	// connection is in use. ends takes the calls that record a request's result, which may wait longer.
-	claims, ends   postgres.Queue
-	lookups        *postgres.Bounded
-	metrics        *metrics.Metrics
-	log            *slog.Logger
-	transport      http.RoundTripper
-	grpc           http.RoundTripper
-	routes         *mux.Router
-	handler        http.Handler
-	reverseLog     *log.Logger
-	buffers        buffers
-	memory         memory
-	admission      httpserver.Admission
-	draining       atomic.Bool
-	warnsOfGateway sync.Once
+	claims, ends postgres.Queue
+	lookups      *postgres.Bounded
+	metrics      *metrics.Metrics
+	log          *slog.Logger
+	transport    http.RoundTripper
+	grpc         http.RoundTripper
+	routes       *mux.Router
+	handler      http.Handler
+	reverseLog   *log.Logger
+	buffers      buffers
+	memory       memory
+	admission    httpserver.Admission
+	draining     atomic.Bool
 	// waiters has one element for each duplicate request that is waiting for the first request to finish.
 	waiters chan struct{}
 	// retries are the database calls that are being repeated in the background.
@@ -119,9 +118,6 @@ func New(options Options) (*Proxy, error) {
 		matches, err := matcher(route)
 		if err != nil {
 			return nil, fmt.Errorf("route %s: %w", route.Path, err)
-		}
-		if spelling := respellPath(route.Path); spelling != route.Path {
-			p.log.Warn("a route is in another router's syntax, and misses requests", "path", route.Path, "write", spelling)
 		}
 		matched := p.routes.MatcherFunc(matches).Handler(p.newRuleHandler(route.Path, &route.Rule))
 		if len(route.Methods) > 0 {

@@ -415,7 +415,7 @@ func TestDatabaseAway(t *testing.T) {
 	target, err := url.Parse(s.upstream.server.URL)
 	require.NoError(t, err)
 	s.handler, err = proxy.New(proxy.Options{
-		Upstream: target, Config: proxy.DefaultConfig(), Connections: proxy.DefaultConnections(), Pool: pool,
+		Upstream: target, Config: parseRoutes(t, ""), Connections: proxy.DefaultConnections(), Pool: pool,
 		Log: slog.New(slog.DiscardHandler),
 	})
 	require.NoError(t, err)
@@ -724,7 +724,7 @@ func TestUpstreamsThatAreRejected(t *testing.T) {
 		target, err := url.Parse(text)
 		require.NoError(t, err)
 		_, err = proxy.New(proxy.Options{
-			Upstream: target, Config: proxy.DefaultConfig(), Pool: pool, Log: slog.New(slog.DiscardHandler),
+			Upstream: target, Config: parseRoutes(t, ""), Pool: pool, Log: slog.New(slog.DiscardHandler),
 		})
 		require.ErrorContains(t, err, "upstream", text)
 		require.NotContains(t, err.Error(), "pw")

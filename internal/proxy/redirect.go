@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	"golang.org/x/net/http/httpguts"
 
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
@@ -24,41 +23,50 @@ var absoluteURL = regexp.MustCompile(`(?is)^(?:(https?):)?//([^/?#]+)([^?#]*)(.*
 
 var defaultPorts = map[string]string{"http": ":80", "https": ":443"}
 
+// hostLikePath matches a path that a browser would read as a host. Browsers ignore tabs, and take \ for /.
+var hostLikePath = regexp.MustCompile(`^/[/\\\t]`)
+
+// addressHeaders are the response headers that relocate applies to.
+var addressHeaders = []string{"Location", "Content-Location"}
+
 // relocateResponse applies relocate to a response that is about to be sent.
 func (p *Proxy) relocateResponse(r *http.Request, rule *Rule, response *http.Response) {
-	for i, location := range response.Header["Location"] {
-		response.Header["Location"][i] = p.relocate(r, rule, response.StatusCode, location)
+	for _, name := range addressHeaders {
+		for i, location := range response.Header[name] {
+			response.Header[name][i] = p.relocate(r, rule, response.StatusCode, location)
+		}
 	}
 }
 
-// relocate returns the Location to send to a client. One that names the upstream would lead past the guard, so it
-// gets the proxy's address instead.
+// relocate returns the address to send to a client. The upstream's address would lead past the guard, and the proxy's
+// may be internal too. So of either, only the path is sent, which the client resolves against the address it called.
 func (p *Proxy) relocate(r *http.Request, rule *Rule, status int, location string) string {
-	repeatsRequest := status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
 	parts := absoluteURL.FindStringSubmatch(location)
-	if parts == nil || p.upstream.Scheme == "https" && !repeatsRequest { // An https upstream may be a public site.
+	if parts == nil {
 		return location
 	}
-	scheme, host := findOrigin(r, p.config.TrustForwarded)
-	// A service that trusts X-Forwarded-Proto combines the client's scheme with its own address.
-	given := strings.ToLower(cmp.Or(parts[1], p.upstream.Scheme))
-	isOwn := (given == p.upstream.Scheme || given == scheme) &&
-		strings.EqualFold(trimPort(given, parts[2]), trimPort(p.upstream.Scheme, p.upstream.Host))
-	target, isWithin := stripPrefix(cmp.Or(parts[3], "/"), p.upstream)
-	switch {
-	case !isOwn || !isWithin || host == "":
-		return location
-	case repeatsRequest && rule.UpstreamIdempotent && target != toggleSlash(r.URL.EscapedPath()):
-		return location // The service replays by itself, where the proxy would reject the retry at the first path.
+	scheme, target := strings.ToLower(cmp.Or(parts[1], p.upstream.Scheme)), cmp.Or(parts[3], "/")
+	repeatsRequest := status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
+	// The schemes may differ: a service that trusts X-Forwarded-Proto combines the client's with its own address.
+	switch host := trimPort(scheme, parts[2]); {
+	case strings.EqualFold(host, trimPort(p.upstream.Scheme, p.upstream.Host)):
+		var isWithin bool
+		if target, isWithin = stripPrefix(target, p.upstream); !isWithin {
+			return location
+		}
+		if p.upstream.Scheme == "https" && !repeatsRequest {
+			return location // The upstream may be a public site.
+		}
+		if repeatsRequest && rule.UpstreamIdempotent && target != toggleSlash(r.URL.EscapedPath()) {
+			return location // The service replays by itself, where the proxy would reject the retry at the first path.
+		}
+	case scheme != "http" || !strings.EqualFold(host, trimPort(scheme, r.Host)):
+		return location // With https, the proxy's host may be a redirect to TLS, which a path would turn into a loop.
 	}
-	if trusted, trustedHost := findOrigin(r, true); trusted != scheme ||
-		!strings.EqualFold(trimPort(scheme, trustedHost), trimPort(scheme, host)) {
-		p.warnsOfGateway.Do(func() {
-			p.log.WarnContext(r.Context(), "a redirect may not reach the public address, because X-Forwarded-Proto "+
-				"and X-Forwarded-Host are not trusted; see docs/proxy.md#behind-a-gateway", "origin", scheme+"://"+host)
-		})
+	if hostLikePath.MatchString(target) {
+		target = "/." + target
 	}
-	return scheme + "://" + host + target + parts[4]
+	return target + parts[4]
 }
 
 func trimPort(scheme, host string) string { return strings.TrimSuffix(host, defaultPorts[scheme]) }
@@ -68,28 +76,6 @@ func stripPrefix(escaped string, upstream *url.URL) (rest string, isWithin bool)
 	prefix := strings.TrimSuffix(upstream.EscapedPath(), "/")
 	return strings.TrimPrefix(escaped, prefix),
 		strings.HasPrefix(escaped, prefix+"/") && strings.HasPrefix(path.Clean(escaped)+"/", prefix+"/")
-}
-
-// findOrigin returns the scheme and host at which the client reached the proxy.
-func findOrigin(r *http.Request, trustsForwarded bool) (scheme, host string) {
-	scheme, host = "http", r.Host
-	if r.TLS != nil {
-		scheme = "https"
-	}
-	if !trustsForwarded {
-		return scheme, host
-	}
-	readFirst := func(name string) string {
-		first, _, _ := strings.Cut(r.Header.Get(name), ",")
-		return strings.TrimSpace(first)
-	}
-	if forwarded := strings.ToLower(readFirst("X-Forwarded-Proto")); defaultPorts[forwarded] != "" {
-		scheme = forwarded
-	}
-	if forwarded := readFirst("X-Forwarded-Host"); forwarded != "" && httpguts.ValidHostHeader(forwarded) {
-		host = forwarded
-	}
-	return scheme, host
 }
 
 func toggleSlash(escaped string) string {

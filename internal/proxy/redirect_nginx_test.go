@@ -23,20 +23,30 @@ import (
 
 const publicOrigin = "https://shop.example"
 
-func TestRedirectsBehindThePrintedNginx(t *testing.T) {
+func TestRedirectsBehindNginx(t *testing.T) {
 	t.Parallel()
 	page, err := os.ReadFile("../../docs/proxy.md")
 	require.NoError(t, err)
-	routes := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindStringSubmatch(string(page))[1]
 	blocks := regexp.MustCompile("(?s)```nginx\n(.*?)```").FindAllStringSubmatch(string(page), -1)
 	require.Len(t, blocks, 2)
 	withLocation := func(location string) string {
 		return regexp.MustCompile(`(?s)location / \{.*?\}`).ReplaceAllLiteralString(blocks[0][1], location)
 	}
+	passesHost := withLocation(`location / { proxy_pass http://127.0.0.1:8080; proxy_set_header Host $host; }`)
 	for name, c := range map[string]struct{ routes, server, mount string }{
-		"at the root":  {routes, blocks[0][1], ""},
-		"under a path": {routes, withLocation(blocks[1][1]), "/shop"},
-		// These gateways of 0.9.0 have had the proxy's address added to their rules.
+		"plain":         {"{}", withLocation(`location / { proxy_pass http://127.0.0.1:8080; }`), ""},
+		"passes Host":   {"{}", passesHost, ""},
+		"preserve_host": {"preserve_host: true", passesHost, ""},
+		"proxy_redirect off": {"{}", withLocation(`location / { proxy_pass http://127.0.0.1:8080;
+			proxy_redirect off; }`), ""},
+		"a variable":         {"{}", withLocation(`location / { set $to 127.0.0.1:8080; proxy_pass http://$to; }`), ""},
+		"printed":            {"trust_forwarded: true", blocks[0][1], ""},
+		"printed, untrusted": {"{}", blocks[0][1], ""},
+		"under a path":       {"{}", withLocation(blocks[1][1]), "/shop"},
+		"under a path, trusted": {"trust_forwarded: true", withLocation(`location /shop/ {
+			proxy_pass http://127.0.0.1:8080/; proxy_set_header X-Forwarded-Proto $scheme;
+			proxy_set_header X-Forwarded-Host ""; proxy_redirect https://127.0.0.1:8080/ https://$http_host/shop/;
+			proxy_redirect ~^/(?!/|shop/)(.*) https://$http_host/shop/$1; }`), "/shop"},
 		"own rule": {"{}", withLocation(`location / { proxy_pass http://127.0.0.1:8080;
 			proxy_redirect http://127.0.0.1:8080/ https://shop.example/; }`), ""},
 		"own rule with the client's Host": {"{}", withLocation(`location / { proxy_pass http://127.0.0.1:8080;
@@ -61,7 +71,7 @@ func TestRedirectsBehindThePrintedNginx(t *testing.T) {
 			for given, want := range map[string]string{
 				"http://HOST/thanks?a=%2F": s.url + "/thanks?a=%2F", "/thanks": s.url + "/thanks",
 				c.mount + "/known": s.url + "/known", publicOrigin + "/help": publicOrigin + "/help",
-				"//bank.example/pay": "https://bank.example/pay",
+				"//bank.example/pay": "https://bank.example/pay", "http://FORWARDED/done": s.url + "/done",
 			} {
 				for range 2 { // The second response is a replay.
 					got, err := s.send(t.Context(), "", http.MethodPost, "/checkout", "", http.Header{
@@ -72,7 +82,7 @@ func TestRedirectsBehindThePrintedNginx(t *testing.T) {
 					require.Equal(t, want, resolveLocation(t, got.header.Get("Location")), given)
 				}
 			}
-			require.EqualValues(t, 6, orders.Load())
+			require.EqualValues(t, 7, orders.Load())
 		})
 	}
 }

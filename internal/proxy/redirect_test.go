@@ -17,7 +17,8 @@ import (
 )
 
 // newRedirectingShop serves POST /orders behind a proxy. Like FastAPI, it redirects /orders/ there, at the request's
-// Host. The header X-Status chooses the status of a new order, and X-Location its Location, where HOST is that Host.
+// Host. The header X-Status chooses the status of a new order, and X-Location its Location, where HOST is that Host
+// and FORWARDED is the X-Forwarded-Host.
 func newRedirectingShop(t *testing.T, routes string) (*setup, *atomic.Int32) {
 	s, orders := newService(t), new(atomic.Int32)
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -31,7 +32,8 @@ func newRedirectingShop(t *testing.T, routes string) (*setup, *atomic.Int32) {
 			status = http.StatusCreated
 		}
 		if location := r.Header.Get("X-Location"); location != "" {
-			w.Header().Set("Location", strings.Replace(location, "HOST", r.Host, 1))
+			hosts := strings.NewReplacer("HOST", r.Host, "FORWARDED", r.Header.Get("X-Forwarded-Host"))
+			w.Header().Set("Location", hosts.Replace(location))
 		}
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, fmt.Sprint("order ", orders.Add(1)))
@@ -106,18 +108,18 @@ func TestRoleWithoutInspectKeepsItsMismatch(t *testing.T) {
 
 func TestLocationIsRewrittenWhenSent(t *testing.T) {
 	t.Parallel()
-	s := newSetup(t, "trust_forwarded: true")
+	s := newSetup(t, "")
 	original := s.upstream.server.URL + "/orders/1"
-	created := reaction{raw: http11(201, "Location: "+original+"\r\n", "")}
+	created := reaction{raw: http11(201, "Location: "+original+"\r\nContent-Location: "+original+"\r\n", "")}
 	s.upstream.plan("k", []reaction{created, created})
 	// The second request is a replay, and the third is unguarded.
-	for i, method := range []string{http.MethodPost, http.MethodPost, http.MethodGet} {
-		host := fmt.Sprint("shop", i, ".example")
+	for _, method := range []string{http.MethodPost, http.MethodPost, http.MethodGet} {
 		got, err := s.send(t.Context(), "k", method, "/orders", "", http.Header{
-			"Idempotency-Key": {"k"}, "Authorization": {"alice"}, "X-Forwarded-Host": {host}, "X-Forwarded-Proto": {"https"},
+			"Idempotency-Key": {"k"}, "Authorization": {"alice"},
 		})
 		require.NoError(t, err)
-		require.Equal(t, "https://"+host+"/orders/1", got.header.Get("Location"))
+		require.Equal(t, "/orders/1", got.header.Get("Location"))
+		require.Equal(t, "/orders/1", got.header.Get("Content-Location"))
 	}
 	var stored string
 	const query = "SELECT response_headers ->> 'Location' FROM guard.idempotency_keys WHERE key = 'k'"

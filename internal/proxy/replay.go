@@ -19,8 +19,10 @@ func (p *Proxy) replay(w http.ResponseWriter, r *http.Request, rule *Rule, respo
 	for name, value := range response.Headers {
 		response.Headers[name] = fromText(value)
 	}
-	if location, ok := response.Headers["Location"]; ok {
-		response.Headers["Location"] = p.relocate(r, rule, response.Status, location)
+	for _, name := range addressHeaders {
+		if location, ok := response.Headers[name]; ok {
+			response.Headers[name] = p.relocate(r, rule, response.Status, location)
+		}
 	}
 	codings := response.Headers["Content-Encoding"]
 	isLong := false

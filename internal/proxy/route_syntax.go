@@ -1,11 +1,8 @@
 package proxy
 
 import (
-	"fmt"
-	"net/http"
 	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -71,38 +68,4 @@ func decodePath(path string) string {
 		return path
 	}
 	return decoded
-}
-
-// checkSyntax refuses a guarded route in another router's syntax, if the requests that it means would pass with the
-// guard off. Such a route is never translated silently, because that could change the scope of stored keys.
-func (c *Config) checkSyntax(route *Route) error {
-	spelling := respellPath(route.Path)
-	if spelling == route.Path || route.Guard == Off {
-		return nil
-	}
-	methods := route.Methods
-	if len(methods) == 0 {
-		methods = []string{http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
-	}
-	for _, method := range methods {
-		if !isSafeMethod(method) && c.findMode(method, spelling) == Off {
-			return fmt.Errorf("the path is in another router's syntax, so its %s requests would pass unguarded: write %q",
-				method, spelling)
-		}
-	}
-	return nil
-}
-
-// findMode returns the mode that applies to a typical request for a path pattern.
-func (c *Config) findMode(method, pattern string) Mode {
-	sample := &http.Request{URL: &url.URL{Path: pathVariable.ReplaceAllString(pattern, "1")}}
-	for _, route := range c.Routes {
-		if len(route.Methods) > 0 && !slices.Contains(route.Methods, method) {
-			continue
-		}
-		if matches, err := matcher(&route); route.Path == pattern || err == nil && matches(sample, nil) {
-			return route.Guard
-		}
-	}
-	return c.Defaults.Guard
 }

@@ -10,9 +10,8 @@ import (
 
 func TestRoutesInAnotherSyntax(t *testing.T) {
 	t.Parallel()
-	load := func(defaults Mode, path string, mode Mode, next string) error {
-		const file = "defaults: {guard: %q}\nroutes: [{path: %q, guard: %q}, %s]"
-		_, err := ParseConfig(fmt.Appendf(nil, file, defaults, path, mode, next))
+	load := func(path string) error {
+		_, err := ParseConfig(fmt.Appendf(nil, "service: a\ndefaults: {scope: 'fixed:a'}\nroutes: [{path: %q}]", path))
 		return err
 	}
 	for want, paths := range map[string][]string{
@@ -32,14 +31,10 @@ func TestRoutesInAnotherSyntax(t *testing.T) {
 		"/v1/shops/{id}/o/{id}:cancel": {"/v1/{order.name=shops/*/o/*}:cancel"},
 	} {
 		for _, path := range paths {
-			require.ErrorContains(t, load(Off, path, Required, ""), "write "+strconv.Quote(want), path)
-			require.ErrorContains(t, load(Required, path, Required, `{path: "/{a:.*}", guard: off}`), "line 2", path)
-			require.NoError(t, load(Optional, path, Required, ""), path)
-			require.NoError(t, load(Off, path, Off, ""), path)
-			require.NoError(t, load(Off, path, Required, `{path: "/{a:.*}", guard: required}`), path)
+			require.ErrorContains(t, load(path), "write "+strconv.Quote(want), path)
+			require.ErrorContains(t, load(path), "line 3", path)
 		}
-		require.Equal(t, want, respellPath(want))
-		require.NoError(t, load(Off, want, Required, ""), want)
+		require.NoError(t, load(want), want)
 	}
 	for _, path := range []string{
 		"/", "/v1/orders:cancel", "/v1/{id}:cancel", "/$batch", "/Orders({id})/Pay", "/{id:[0-9]{3}}", "/{a:x/.*/y}", "/支付",
@@ -48,7 +43,5 @@ func TestRoutesInAnotherSyntax(t *testing.T) {
 	} {
 		require.Equal(t, path, respellPath(path))
 	}
-	// This matches one segment, so it keeps working, with a warning.
-	require.Equal(t, "/o/{rest:.*}", respellPath("/o/{rest...}"))
-	require.NoError(t, load(Off, "/o/{rest...}", Required, ""))
+	require.ErrorContains(t, load("/o/{rest...}"), `write "/o/{rest:.*}"`)
 }

@@ -32,7 +32,8 @@ const (
 )
 
 const proxyRoutes = `
-defaults: {answer_limit: 1048576, timeout: 5m}
+service: upstream
+defaults: {scope: "header:Authorization", answer_limit: 1048576, timeout: 5m}
 routes:
   - {path: /recovering, upstream_idempotent: true, ends: {"500": in_doubt}}
   - {path: /short-lease, lease: 1s}

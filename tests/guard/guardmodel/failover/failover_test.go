@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -103,7 +105,10 @@ func newWorld(t *testing.T) *world {
 		return servertest.Start(t, options)
 	}
 	w.server = start("serve", "--lease", "14s", "--provider-deadline", "4s")
-	w.proxy = start("proxy", "--upstream", service.URL)
+	routes := filepath.Join(t.TempDir(), "routes.yaml")
+	const settings = "{service: upstream, defaults: {scope: 'header:Authorization'}}"
+	require.NoError(t, os.WriteFile(routes, []byte(settings), 0o600))
+	w.proxy = start("proxy", "--upstream", service.URL, "--routes", routes)
 	return w
 }
 

@@ -1,4 +1,5 @@
 # The proxy's routes in the fault matrix. Its upstream is the Go app.
+service: upstream
 defaults: {scope: "fixed:shop", lease: 4s, timeout: 5m, ends: {"500": in_doubt}}
 routes:
   # The Go package guards this route, so the upstream really de-duplicates keys.

@@ -1,0 +1,2 @@
+service: shop
+defaults: {scope: "header:Authorization"}
