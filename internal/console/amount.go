@@ -23,7 +23,8 @@ var (
 	// amountPattern matches a number with an optional currency: ¥12.34, 12.34 CNY, 12.34元.
 	amountPattern = regexp.MustCompile(`^(\pL*\p{Sc}?|\pL+) ?([0-9](?:[0-9.,' ]*[0-9])?) ?(\p{Sc}|\pL*)$`)
 	// groupedPattern matches an integer with one kind of thousands separator.
-	groupedPattern = regexp.MustCompile(`^[1-9][0-9]{0,2}(?:(?:,[0-9]{3})+|(?:\.[0-9]{3})+|(?:'[0-9]{3})+|(?: [0-9]{3})+)$`)
+	groupedPattern = regexp.MustCompile(
+		`^[1-9][0-9]{0,2}(?:(?:,[0-9]{3})+|(?:\.[0-9]{3})+|(?:'[0-9]{3})+|(?: [0-9]{3})+)$`)
 )
 
 // currencySigns are the symbols and names that people write instead of a currency code.

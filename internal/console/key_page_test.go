@@ -201,7 +201,7 @@ func TestTheConsoleAppliesItsOwnCSV(t *testing.T) {
 	require.Contains(t, preview.text(), "moves money again")
 	require.Equal(t, before, h.dumpKeys())
 
-	h.exec(`SELECT guard.claim('user-3', 'order-3', 'POST /orders/3/pay', sha256(''), '1 ms')`)
+	h.exec(`SELECT guard.claim('user-3', 'order-3', 'POST /orders/3/pay', sha256(''), '1 ms', p_recovers => true)`)
 	require.Contains(t, ann.sendDecisions(preview, "confirm", "yes").text(), "Applied: 2. Skipped: 1.")
 	require.Contains(t, ann.sendDecisions(preview, "confirm", "yes").text(), "Applied: 0. Skipped: 3.")
 	require.Equal(t, "order-1 resolve Ann outage, order-2 release Ann outage", h.one(`

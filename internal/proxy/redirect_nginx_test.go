@@ -71,7 +71,7 @@ func TestRedirectsBehindNginx(t *testing.T) {
 			for given, want := range map[string]string{
 				"http://HOST/thanks?a=%2F": s.url + "/thanks?a=%2F", "/thanks": s.url + "/thanks",
 				c.mount + "/known": s.url + "/known", publicOrigin + "/help": publicOrigin + "/help",
-				"//bank.example/pay": "https://bank.example/pay", "http://FORWARDED/done": s.url + "/done",
+				"//bank.example/pay": "https://bank.example/pay", "FORWARDED/done": s.url + "/done",
 			} {
 				for range 2 { // The second response is a replay.
 					got, err := s.send(t.Context(), "", http.MethodPost, "/checkout", "", http.Header{

@@ -18,7 +18,7 @@ import (
 
 // newRedirectingShop serves POST /orders behind a proxy. Like FastAPI, it redirects /orders/ there, at the request's
 // Host. The header X-Status chooses the status of a new order, and X-Location its Location, where HOST is that Host
-// and FORWARDED is the X-Forwarded-Host.
+// and FORWARDED is the origin in the X-Forwarded headers.
 func newRedirectingShop(t *testing.T, routes string) (*setup, *atomic.Int32) {
 	s, orders := newService(t), new(atomic.Int32)
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -32,7 +32,8 @@ func newRedirectingShop(t *testing.T, routes string) (*setup, *atomic.Int32) {
 			status = http.StatusCreated
 		}
 		if location := r.Header.Get("X-Location"); location != "" {
-			hosts := strings.NewReplacer("HOST", r.Host, "FORWARDED", r.Header.Get("X-Forwarded-Host"))
+			forwarded := r.Header.Get("X-Forwarded-Proto") + "://" + r.Header.Get("X-Forwarded-Host")
+			hosts := strings.NewReplacer("HOST", r.Host, "FORWARDED", forwarded)
 			w.Header().Set("Location", hosts.Replace(location))
 		}
 		w.WriteHeader(status)
