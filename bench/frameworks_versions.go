@@ -14,9 +14,9 @@ import (
 )
 
 // comparedVersion is the version of comparedRelease.
-const comparedVersion = "0.10.0"
+const comparedVersion = "0.11.0"
 
-var comparedRelease = upgrade.Releases[9]
+var comparedRelease = upgrade.Releases[10]
 
 // textbookAppTable is the table of bench/apps/python/textbook.py.
 const textbookAppTable = `CREATE TABLE textbook_keys (

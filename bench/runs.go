@@ -1,14 +1,12 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/payonce/payonce/bench/internal/report"
 )
@@ -50,8 +48,9 @@ func (all runs) Newest(experiment string) run {
 	if len(having) == 0 {
 		return run{&report.Result{}}
 	}
-	started := func(r run) time.Time { return cmp.Or(r.Parts[experiment].Started, r.Started) }
-	return slices.MaxFunc(having, func(a, b run) int { return started(a).Compare(started(b)) })
+	return slices.MaxFunc(having, func(a, b run) int {
+		return a.Parts[experiment].Started.Compare(b.Parts[experiment].Started)
+	})
 }
 
 // Source names the command of an experiment, and the processors and commits on which it ran.

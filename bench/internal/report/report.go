@@ -36,9 +36,8 @@ type Result struct {
 
 // Part says on what code, and for how long, an experiment ran.
 type Part struct {
-	Commit string `json:"commit"`
-	// Started is when the experiment began. If it is zero, the run's start applies.
-	Started time.Time `json:"started,omitzero"`
+	Commit  string    `json:"commit"`
+	Started time.Time `json:"started"`
 	// Release is the version that the experiment's figures call "release", if it compares with one.
 	Release string  `json:"release,omitempty"`
 	Took    string  `json:"took"`
