@@ -20,7 +20,8 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 	_, stack, isSpring := strings.Cut(runtime, "/")
 	suite := findSuite(root)
 	if !isSpring {
-		return BuildServletApp(ctx, root, dir, "examples/middleware/servlet/IdempotencyGuard.java", suite+"/apps/App.java")
+		path, err := compileJava(ctx, root, dir, "servlet", "clients/java/IdempotencyGuard.java", suite+"/apps/App.java")
+		return formatJavaCommand(dir, path, "App"), err
 	}
 	app := suite + "/frameworks/spring/"
 	if stack == "twin" {
@@ -29,7 +30,7 @@ func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error)
 	}
 	_, layer, _ := strings.Cut(stack, "-")
 	return BuildSpringApp(ctx, root, dir, stack, "shop.ShopApplication", app+"resources",
-		app+"shop/*.java", app+layer+"/*.java", suite+"/released/*/java/*Controller.java")
+		app+"shop/*.java", app+layer+"/*.java")
 }
 
 // BuildSpringApp compiles payonce's Spring Boot starter and the given sources, and returns the command that runs the
@@ -43,12 +44,6 @@ func BuildSpringApp(ctx context.Context, root, dir, stack, class, resources stri
 	path, err := compileJava(ctx, root, dir, stack, sources...)
 	path += ":" + root + "/clients/java/spring-boot-starter/src/main/resources:" + root + "/" + resources
 	return formatJavaCommand(dir, path, class), err
-}
-
-// BuildServletApp compiles sources against Tomcat, and returns the command that runs their main class, App.
-func BuildServletApp(ctx context.Context, root, dir string, sources ...string) ([]string, error) {
-	path, err := compileJava(ctx, root, dir, "servlet", sources...)
-	return formatJavaCommand(dir, path, "App"), err
 }
 
 func formatJavaCommand(dir, path, class string) []string {

@@ -41,7 +41,7 @@ import java.util.Optional;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
 @org.springframework.stereotype.Component
-class Bank implements Purchases.Provider, Billing.Provider {
+class Bank implements Billing.Provider {
     static JdbcTemplate ledger;
     Bank(javax.sql.DataSource pool) { ledger = new JdbcTemplate(new DelegatingDataSource(pool)); }
     static String timeOut(String key) {
@@ -80,7 +80,6 @@ func TestJavaReadme(t *testing.T) {
 	const pasted = `if (body.get("amount") == 13) Bank.timeOut("pasted"); return Map.of(`
 	p.write("src/main/java/shop/Shop.java", strings.Replace(source, "return Map.of(", pasted, 1))
 	p.write("src/main/java/shop/Bank.java", timingOutProvider)
-	p.write("src/main/java/shop/Purchases.java", p.readBlock(releasedPages+"java.txt", "class Purchases"))
 	p.write("src/main/java/shop/Orders.java", p.readBlock(page, "class Orders"))
 	p.write("src/main/java/shop/Guests.java", p.readBlock(spring, "class Guests"))
 	p.write("src/main/java/shop/Development.java", p.readBlock("clients/java/docs/testing.md", "class Development"))
@@ -91,7 +90,6 @@ func TestJavaReadme(t *testing.T) {
 	p.write("pom.xml", fmt.Sprintf(springProject, boot, p.readBlock(page, "<dependency>")))
 	p.run(p.readBlock(page, "CREATE TABLE charges"))
 	p.run(`psql -c 'CREATE TABLE public.bank (id text)' -c 'CREATE TABLE public.baskets (token text, email text)' \
-			-c 'CREATE TABLE public.sales (charge text PRIMARY KEY, cart bigint UNIQUE, status text)' \
 			-c 'SET client_min_messages = warning; DROP SCHEMA guard CASCADE' "$DATABASE_URL"
 		mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.13.0:compile \
 			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath`)
@@ -114,17 +112,11 @@ func TestJavaReadme(t *testing.T) {
 	s.expect(t, r.withPath("/orders").with("Idempotency-Key").withBody(`{"requestNo": "2"}`), "200", "200 replay")
 	require.Equal(t, "1", p.run(`psql -XAtc 'SELECT count(*) FROM public.orders' "$DATABASE_URL"`))
 
-	// The provider's response is lost in the README's first example (/charges) and in 0.7.0's checkout. Each
-	// must still charge only once.
+	// The provider's response is lost in the README's first example, which must still charge only once.
 	s.expect(t, r.with("Idempotency-Key", "4").withBody(`{"amount": 13}`), "500", "409 outcome_unknown", "409 outcome_unknown")
-	sale := s.expect(t, r.withPath("/purchases?cart=1").with("Idempotency-Key", "5"), "500", "200", "200 replay").body
-	charge := p.run(`psql -XAtc "SELECT charge FROM public.sales WHERE status = 'ordered'" "$DATABASE_URL"`)
-	require.JSONEq(t, `{"charge": "`+charge+`", "status": "ordered"}`, sale)
-	require.Equal(t, "t", p.run(`psql -XAtc "SELECT expires_at > now() + '29 days' FROM guard.idempotency_keys
-		WHERE key = '5'" "$DATABASE_URL"`), "a buyer who retries days later must get the replay")
-	require.Equal(t, charge+"\npasted", p.run(`psql -XAtc 'SELECT id FROM public.bank ORDER BY id' "$DATABASE_URL"`))
+	require.Equal(t, "pasted", p.run(`psql -XAtc 'SELECT id FROM public.bank ORDER BY id' "$DATABASE_URL"`))
 
-	charge = s.expect(t, newRequest("/invoices"), "500", "200", "200").body
+	charge := s.expect(t, newRequest("/invoices"), "500", "200", "200").body
 	require.Equal(t, "1", p.run(`psql -XAtc "SELECT count(*) FROM public.bank WHERE id = '`+charge+`'" "$DATABASE_URL"`))
 
 	signup := newRequest("/signups").with("Cookie", "basket=b1").withBody(`{"email": "a@example.com", "password": "first"}`)

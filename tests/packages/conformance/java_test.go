@@ -4,7 +4,6 @@ package conformance_test
 
 import (
 	"net/url"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -25,12 +24,8 @@ func listJavaTargets() []*target {
 		{"exception handler's write", true, checkSpringAudit},
 		{"durable claim", true, checkSpringDurableClaim},
 		{"transactional test", true, checkSpringRollbackTest},
-		{"format 4 program", true, checkReleasedSpring},
-		{"format 5 program", true, checkSpringFormat5},
-		{"format 6 program", true, checkSpringFormat6},
 	}
 	rotation := scenario{"rotated password", true, checkSpringPassword}
-	released := scenario{"released filter", true, checkReleasedJava}
 	return []*target{
 		{name: "java", runtime: "java", short: true, environments: true, pooled: true, env: pooled, trips: promisedTrips, own: []scenario{
 			{"options", true, checkServletOptions},
@@ -38,10 +33,10 @@ func listJavaTargets() []*target {
 			{"earlier write", true, checkServletEarlierWrite},
 			{"full pool", true, checkServletFullPool},
 		}},
-		{name: "java-legacy", runtime: "java", legacy: true},
+		{name: "java-dbcp", runtime: "java", env: []string{"DBCP=1"}},
 		{
 			name: "spring-boot4-jpa", runtime: "java/boot4-jpa", short: true, environments: true, tutorial: true, trips: promisedTrips,
-			own: append(slices.Clip(spring), rotation, scenario{"flush", true, checkSpringFlush}, released),
+			own: append(slices.Clip(spring), rotation, scenario{"flush", true, checkSpringFlush}),
 		},
 		{
 			name: "spring-boot3-mybatis", runtime: "java/boot3-mybatis", environments: true, tutorial: true, pooled: true, env: pooled, own: spring,
@@ -49,7 +44,7 @@ func listJavaTargets() []*target {
 		},
 		{
 			name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", environments: true, tutorial: true, trips: promisedTrips,
-			own: append(slices.Clip(spring), rotation, released,
+			own: append(slices.Clip(spring), rotation,
 				scenario{"servlet filter", true, checkFilterInSpring},
 				scenario{"wrong routes", true, checkSpringStartup}),
 		},
@@ -134,39 +129,6 @@ func checkServletFullPool(t *testing.T, s *target) {
 		}
 		return busy
 	})
-}
-
-// checkReleasedJava runs one program on the released IdempotencyGuard.java and on the current one, as during a rolling
-// deployment.
-func checkReleasedJava(t *testing.T, s *target) {
-	root, old := findRoot(t), t.TempDir()
-	const file = "clients/java/IdempotencyGuard.java"
-	_, err := clientapps.Run(t.Context(), root, "sh", "-c", `git archive 4e63e1b "$1" | tar -x -C "$0"`, old, file)
-	require.NoError(t, err)
-	var versions []*target
-	folders := []string{root, old}
-	if testing.Short() {
-		folders = folders[:1]
-	}
-	for _, folder := range folders {
-		version := *s
-		version.command, err = clientapps.BuildServletApp(t.Context(), root, t.TempDir(), filepath.Join(folder, file), "tests/packages/conformance/released/v0.3.0/java/App.java")
-		require.NoError(t, err)
-		versions = append(versions, version.start(t))
-	}
-	for i, first := range versions {
-		second := versions[(i+1)%len(versions)]
-		form := newRequest("/orders").with("Content-Type", "application/x-www-form-urlencoded").withBody("b=2&a=1")
-		for _, r := range []request{newRequest("/orders"), newRequest("/held"), form} {
-			released := second.expect(t, r.with("Release", "yes"), "503")
-			stored, replay := first.expect(t, r, "200"), second.expect(t, r, "200 replay")
-			require.Equal(t, released.body, stored.body, "both versions derive the same downstream key")
-			require.Equal(t, stored.body, replay.body)
-			require.Equal(t, r.path == "/orders", replay.header.Get("Receipt") == `"a\b"`)
-			require.Equal(t, 1, s.countOrders(t, r.id))
-		}
-		first.expect(t, newRequest("/orders").withBody(strings.Repeat("x", 1001)), "413 body_too_large")
-	}
 }
 
 func checkSpringTransactions(t *testing.T, s *target) {
@@ -257,67 +219,6 @@ func checkSpringRollbackTest(t *testing.T, s *target) {
 		s.expect(t, newRequest("/rollback-test"), "200").body)
 	for _, rows := range []string{"users WHERE id = -1", "purchases WHERE user_id = -1", "guard.idempotency_keys WHERE scope = '-1'"} {
 		require.Zero(t, s.count(t, rows), rows)
-	}
-}
-
-func checkReleasedSpring(t *testing.T, s *target) {
-	bodies := map[string]string{"/released/filter": "filtered"}
-	if !s.pooled { // The driver sets the route's isolation level for the session, which PgBouncer does not keep.
-		bodies["/released/annotation"] = "serializable"
-	}
-	for path, body := range bodies {
-		for result, retry := range map[string]string{"SUCCESS": "200 replay", "FAILURE": "200 replay", "NO_EFFECT": "200", "UNKNOWN": "409 outcome_unknown"} {
-			r := newRequest(path).with("Idempotency-Key")
-			r.path += "?number=" + r.id + "&result=" + result
-			require.Equal(t, body, s.expect(t, r, "200").body)
-			s.expect(t, r, retry)
-			require.Equal(t, map[string]int{"SUCCESS": 1}[result], s.countOrders(t, r.id), r.path)
-		}
-	}
-}
-
-func checkSpringFormat5(t *testing.T, s *target) {
-	sendToFormat5(t, s)
-	require.Equal(t, "key true NO_EFFECT false", s.expect(t, newRequest("/format5/tools"), "200").body)
-}
-
-// sendToFormat5 tests the routes that were written for release 0.5.0. It makes each of them succeed, decline and fail,
-// and returns the responses' bodies.
-func sendToFormat5(t *testing.T, s *target) (bodies []string) {
-	for _, route := range []string{"annotation", "durable", "filter", "adapter"} {
-		for status, retry := range map[string]string{"201": "201 replay", "402": "402 replay", "500": "500"} {
-			r := newRequest("/format5/" + route + "?status=" + status)
-			body := s.expect(t, r, status).body
-			require.Equal(t, body, s.expect(t, r.withBody(" "+r.body), retry).body)
-			require.Equal(t, map[string]int{"201": 1}[status], s.countOrders(t, r.id), r.path)
-			bodies = append(bodies, body)
-		}
-	}
-	return bodies
-}
-
-func checkSpringFormat6(t *testing.T, s *target) {
-	for _, route := range []string{"annotation", "filter"} {
-		r := newRequest("/format6/" + route)
-		require.Equal(t, s.expect(t, r, "200").body, s.expect(t, r, "200 replay").body)
-		require.Equal(t, 1, s.countOrders(t, r.id), route)
-	}
-	for _, plain := range []string{"true", "false"} {
-		for then, c := range map[string]struct {
-			first, retry string
-			orders       int
-		}{
-			"return":  {"ran 36", "replayed 36", 1},
-			"large":   {"ran 360", "ResultNotStoredException", 1},
-			"abandon": {"InDoubtException", "InDoubtException", 0},
-		} {
-			r := newRequest("/format6/jobs")
-			r.path += "?key=" + r.id + "&plain=" + plain + "&then=" + then
-			require.Equal(t, c.first, s.expect(t, r, "200").body)
-			require.Equal(t, c.retry, s.expect(t, r, "200").body)
-			require.Equal(t, "MismatchException", s.expect(t, r.withPath(r.path+"-changed"), "200").body)
-			require.Equal(t, c.orders, s.countOrders(t, r.id), r.path)
-		}
 	}
 }
 

@@ -59,6 +59,16 @@ func listAgentSettings(agent, address string) []string {
 	}[agent]
 }
 
+// sendToTracedRoutes makes each route of TracedController succeed, decline and fail, and returns the responses' bodies.
+func sendToTracedRoutes(t *testing.T, s *target) (bodies []string) {
+	for _, route := range []string{"plain", "transaction", "filter"} {
+		for _, status := range []string{"201", "402", "500"} {
+			bodies = append(bodies, s.expect(t, newRequest("/traced/"+route+"?status="+status), status).body)
+		}
+	}
+	return bodies
+}
+
 // TestJavaTracers checks that no tracer records a stored response. It runs a Spring app under each tracer, with both
 // annotated routes and routes behind the servlet filter. Each handler responds with a unique UUID (the claim's
 // downstream key), which is easy to search for in the traces.
@@ -86,7 +96,7 @@ func TestJavaTracers(t *testing.T) {
 			s.setUp(t, server, func(string) []string { return traced })
 
 			s.expect(t, s.newPurchase(t, "/purchases", "").request, "201", "201 replay")
-			bodies := sendToFormat5(t, s)
+			bodies := sendToTracedRoutes(t, s)
 			s.expect(t, newRequest("/capture"), "204", "204 replay")
 			await(t, "the last request's spans are exported", func() bool { return spans.contains("/capture") })
 			require.Equal(t, agent != "sentry", spans.contains("complete_request"), "an agent traces the guard's statements")

@@ -35,7 +35,6 @@ import org.apache.tomcat.util.descriptor.web.FilterMap;
 
 /** The conformance app in Tomcat. ../README.md describes its routes. */
 public class App {
-    static final boolean LEGACY = System.getenv("LEGACY") != null;
     static final DataSource CLAIMS = newPool(10, 2000, true);
     static final DataSource ORDERS = newPool(Integer.parseInt(System.getenv().getOrDefault("POOL_SIZE", "10")), 30_000, false);
     static final ObjectMapper JSON = new ObjectMapper();
@@ -299,7 +298,7 @@ public class App {
 
     static IdempotencyGuard post(String path, DataSource pool, Handler handler) {
         Function<HttpServletRequest, String> scope = request -> path.equals("/unscoped") ? null : request.getHeader("Authorization");
-        IdempotencyGuard guard = LEGACY ? new IdempotencyGuard(pool, scope) : IdempotencyGuard.scoped(pool, scope);
+        IdempotencyGuard guard = IdempotencyGuard.scoped(pool, scope);
         guard.schema = System.getenv("SCHEMA");
         guard.claimTimeout = Duration.ofSeconds(Long.parseLong(System.getenv().getOrDefault("CLAIM_TIMEOUT", "2")));
         // A test counts the app's connections during a request to /one-connection. The filter's init method would open
@@ -335,8 +334,8 @@ public class App {
     }
 
     /**
-     * Returns a HikariCP pool, or a DBCP pool in legacy mode. The DBCP pool waits forever for a free connection, which
-     * tests the guard's own timeout.
+     * Returns a HikariCP pool. If the variable DBCP is set, the guard gets a DBCP pool instead. That pool waits forever
+     * for a free connection, which tests the guard's own timeout.
      */
     static DataSource newPool(int size, long timeoutMs, boolean forGuard) {
         URI database = URI.create(System.getenv("DATABASE_URL"));
@@ -346,7 +345,7 @@ public class App {
         if (System.getenv("POOLED") != null && !forGuard) {
             url += "&prepareThreshold=0"; // The guard detects the pooler itself; only the application's own statements need this.
         }
-        if (LEGACY) {
+        if (forGuard && System.getenv("DBCP") != null) {
             BasicDataSource pool = new BasicDataSource();
             pool.setUrl(url);
             pool.setMaxTotal(size);

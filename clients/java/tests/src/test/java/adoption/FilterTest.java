@@ -46,6 +46,15 @@ class FilterTest {
         assertThat(database.count("orders")).isEqualTo(3);
     }
 
+    @Test
+    void runsNoRequestWithoutAScopeWhenBuiltByItsConstructor() throws Exception {
+        Database database = Database.createWithGuard();
+        IdempotencyGuard filter = new IdempotencyGuard(database.source(), request -> null);
+        filter.transaction = database.source();
+        newClient(filter).expect("/", "k", "tea", "400 scope_missing", "400 scope_missing");
+        assertThat(database.count("orders")).isZero();
+    }
+
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
     void keepsSchemasApart(boolean durableClaim) throws Exception {

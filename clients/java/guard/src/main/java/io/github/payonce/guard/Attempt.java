@@ -160,8 +160,8 @@ abstract class Attempt {
     }
 
     /**
-     * Returns the key of a header that may repeat one key. The guard's SQL decides, because an earlier release may
-     * have stored the whole header. The transaction's database is asked if its account may call that SQL.
+     * Returns the key of a header that may repeat one key. The guard's SQL decides, because a stored key may be
+     * the whole header. The transaction's database is asked if its account may call that SQL.
      */
     static String resolveKey(Guard guard, Transaction transaction, String scope, String header) throws SQLException {
         String key = null;

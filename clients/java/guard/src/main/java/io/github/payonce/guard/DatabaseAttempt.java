@@ -317,7 +317,7 @@ final class DatabaseAttempt extends Attempt {
     private Object[] listStoreArguments(Ending ending, String state) {
         return lock != null ? lock.listStoreArguments(ending, state)
             : new Object[] {id.scope(), id.key(), claimed.text("fence"), claimed.is("recovered"), id.target(), id.hash(), ending.status(),
-                ending.headers(), ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl()), schema};
+                ending.headers(), ending.body(), ending.formatResult(), state, route.recovers(), false, Guard.toSeconds(route.ttl()), schema};
     }
 
     private String chooseRecordStatement() {

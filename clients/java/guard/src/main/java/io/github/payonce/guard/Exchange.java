@@ -18,7 +18,7 @@ import java.util.regex.Pattern;
 
 /**
  * One guarded HTTP request. A framework adapter first calls {@link #readBody} and then {@link #open}. If both return true, it runs the handler with
- * {@link #request} and {@link #response}. It must always finish with {@link #respond} or {@link #abort}.
+ * {@link #request} and {@link #response}. It must always finish with {@link #respond} or {@link #abortOrReplay}.
  */
 public final class Exchange {
     private static final Set<String> SAFE_METHODS = Set.of("GET", "HEAD", "OPTIONS", "TRACE");
@@ -26,7 +26,6 @@ public final class Exchange {
     private static final Pattern QUOTED = Pattern.compile("\"((?:[^\"\\\\]|\\\\[\"\\\\]){0,255})\"(.{0,255})");
     private static final Pattern KEY = Pattern.compile("[ -~]{1,255}");
 
-    private final Guard guard;
     private final Route route;
     private final HttpServletRequest request;
     private final HttpServletResponse response;
@@ -41,8 +40,7 @@ public final class Exchange {
     private boolean threw;
     private boolean htmlRefusals = true;
 
-    public Exchange(Guard guard, Route route, HttpServletRequest request, HttpServletResponse response) {
-        this.guard = guard;
+    public Exchange(Route route, HttpServletRequest request, HttpServletResponse response) {
         this.route = route;
         this.request = request;
         this.response = response;
@@ -54,7 +52,7 @@ public final class Exchange {
         return SAFE_METHODS.contains(request.getMethod());
     }
 
-    /** Buffers the request's body. Returns false if it is too large. */
+    /** Buffers the request's body. Returns false if it is too large, and throws if other code has consumed it. */
     public boolean readBody() throws IOException, ServletException {
         content = RequestContent.read(request, route.limit());
         return content != null || reject("body_too_large");
@@ -89,16 +87,11 @@ public final class Exchange {
      * Claims the key, and returns whether the handler may run. If keySource is null, the key comes from the Idempotency-Key header. If transaction is
      * null, the response is stored separately from the handler's rows.
      */
-    public boolean open(String scope, Supplier<String> keySource, Transaction transaction) {
-        return open(guard, scope, keySource, Fingerprint.RAW, transaction);
-    }
-
-    /** Like the other {@code open}, but also takes a fingerprint, and the guard for the database that this request uses. */
-    public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
+    public boolean open(Guard guard, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
         List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
         if (GuardTesting.isStandInActive()) {
             String first = keys.isEmpty() ? null : keys.get(0);
-            return start(chosen, transaction, new Attempt.Identity(null, first, null, null, null, formatNote()));
+            return start(guard, transaction, new Attempt.Identity(null, first, null, null, null, formatNote()));
         }
         String key = null;
         if (!keys.isEmpty() || !route.optional()) {
@@ -118,18 +111,18 @@ public final class Exchange {
             }
         }
         try {
-            key = resolveKey(chosen, transaction, scope, key, keySource == null);
+            key = resolveKey(guard, transaction, scope, key, keySource == null);
         } catch (SQLException e) {
-            return skipHandler(chosen.reportFailure(e));
+            return skipHandler(guard.reportFailure(e));
         }
-        return start(chosen, transaction, identify(scope, key, fingerprint));
+        return start(guard, transaction, identify(scope, key, fingerprint));
     }
 
     /** An unquoted header with a comma may be several copies of one key. Any other key is returned unchanged. */
-    private String resolveKey(Guard chosen, Transaction transaction, String scope, String key, boolean isHeader)
+    private String resolveKey(Guard guard, Transaction transaction, String scope, String key, boolean isHeader)
             throws SQLException {
         return isHeader && key != null && key.contains(",") && key.equals(request.getHeader("Idempotency-Key"))
-            ? Attempt.resolveKey(chosen, transaction, scope, key) : key;
+            ? Attempt.resolveKey(guard, transaction, scope, key) : key;
     }
 
     private Attempt.Identity identify(String scope, String key, Fingerprint fingerprint) {
@@ -149,8 +142,8 @@ public final class Exchange {
         return note == null ? null : Arguments.formatNote(note.get());
     }
 
-    private boolean start(Guard chosen, Transaction transaction, Attempt.Identity id) {
-        Attempt attempt = Attempt.start(chosen, route, transaction, id, waiting);
+    private boolean start(Guard guard, Transaction transaction, Attempt.Identity id) {
+        Attempt attempt = Attempt.start(guard, route, transaction, id, waiting);
         if (!attempt.isClaimed()) {
             return skipHandler(attempt.opened);
         }
@@ -193,16 +186,10 @@ public final class Exchange {
         }
     }
 
-    /** Ends the attempt without sending anything, because code outside the guard will send the response for this error. */
-    public void abort(Throwable error) {
-        if (running != null) {
-            closeWithError(error);
-        }
-    }
-
     /**
-     * Like {@link #abort}, but if a key with a note was settled while the handler ran, this method sends the stored
-     * response and returns true. The caller must then send nothing.
+     * Ends the attempt after an error, for which code outside the guard will send the response. But if a key with a
+     * note was settled while the handler ran, this method sends the stored response and returns true. The caller must
+     * then send nothing.
      */
     public boolean abortOrReplay(Throwable error) throws IOException {
         Attempt attempt = running;
@@ -227,13 +214,6 @@ public final class Exchange {
         substitute = instead;
         response.reset();
         outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
-    }
-
-    /** Throws if other code had consumed the body before {@link #readBody} ran. */
-    public void requireBody() {
-        if (content.consumed()) {
-            throw new IllegalStateException("an earlier filter has consumed the body, so retries cannot be compared");
-        }
     }
 
     boolean isResponseComplete() {

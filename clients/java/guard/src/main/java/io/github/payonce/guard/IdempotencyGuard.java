@@ -77,20 +77,10 @@ public class IdempotencyGuard implements Filter {
 
     private final DataSource pool;
     private final Function<HttpServletRequest, ?> scope;
-    private final AtomicBoolean warned = new AtomicBoolean();
     private final AtomicBoolean warnedOfUnused = new AtomicBoolean();
     private final AtomicInteger waiters = new AtomicInteger();
-    private boolean legacy = true;
 
-    /**
-     * Creates a filter that differs from {@link #scoped} in these ways:
-     *
-     * <ul>
-     * <li>If the scope function returns null, the request runs unguarded instead of being rejected.
-     * <li>A 408 response is stored and replayed.
-     * <li>It does not throw if an earlier filter has consumed the request's body.
-     * </ul>
-     */
+    /** Creates the same filter as {@link #scoped}. */
     public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
         this.scope = Objects.requireNonNull(scope, "scope is required: it keeps one caller's responses from another");
@@ -101,9 +91,7 @@ public class IdempotencyGuard implements Filter {
      * such as a tenant and a user. A request without a scope, or with a missing part, is rejected.
      */
     public static IdempotencyGuard scoped(DataSource pool, Function<HttpServletRequest, ?> scope) {
-        IdempotencyGuard guard = new IdempotencyGuard(pool, scope);
-        guard.legacy = false;
-        return guard;
+        return new IdempotencyGuard(pool, scope);
     }
 
     /**
@@ -133,16 +121,9 @@ public class IdempotencyGuard implements Filter {
             return;
         }
         Object owner = GuardTesting.isStandInActive() ? GuardTesting.checkScope(() -> Values.formatScope(scope.apply(request))) : scope.apply(request);
-        if (owner == null && legacy) {
-            if (!warned.getAndSet(true)) {
-                Guard.LOG.warning("a request without a scope is not guarded; IdempotencyGuard.scoped rejects such requests");
-            }
-            chain.doFilter(in, out);
-            return;
-        }
-        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy, durableClaim);
+        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, durableClaim);
         Guard guard = new Guard(pool, schema, claimTimeout);
-        Exchange exchange = new Exchange(guard, route, request, (HttpServletResponse) out);
+        Exchange exchange = new Exchange(route, request, (HttpServletResponse) out);
         exchange.allowWaiting(new Waiting(waitFor, waiters, maxWaiters));
         exchange.allowHtmlRefusals(htmlRefusals);
         exchange.attachNote(note == null ? null : () -> note.apply(exchange.request()));
@@ -159,9 +140,6 @@ public class IdempotencyGuard implements Filter {
     }
 
     private boolean open(Exchange exchange, Guard guard, String owner) {
-        if (!legacy) {
-            exchange.requireBody();
-        }
         return exchange.open(guard, owner, key == null ? null : () -> key.apply(exchange.request()), fingerprint,
             transaction == null ? null : new JdbcTransaction(transaction, warnedOfUnused));
     }

@@ -42,7 +42,7 @@ record KeyLock(Attempt attempt, Connection holder, Row row) {
         Attempt.Identity id = attempt.id;
         Route route = attempt.route;
         return new Object[] {id.scope(), id.key(), row.text("ticket"), id.target(), id.hash(), ending.status(), ending.headers(), ending.body(),
-            ending.formatResult(), state, route.store408(), id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+            ending.formatResult(), state, false, id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
     }
 
     void release() {

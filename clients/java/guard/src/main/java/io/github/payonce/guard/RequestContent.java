@@ -12,7 +12,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /** A request's body and its hash. A retry is compared with the stored hash, so the calculation must never change. */
-record RequestContent(byte[] body, byte[] hash, boolean consumed) {
+record RequestContent(byte[] body, byte[] hash) {
     /** Returns null if the content exceeds the limit. */
     static RequestContent read(HttpServletRequest request, int limit) throws IOException, ServletException {
         ByteArrayOutputStream content = new ByteArrayOutputStream();
@@ -25,8 +25,10 @@ record RequestContent(byte[] body, byte[] hash, boolean consumed) {
             return null;
         }
         content.writeBytes(body);
-        boolean consumed = content.size() == 0 && declared > 0 && !String.valueOf(request.getContentType()).contains("form");
-        return new RequestContent(body, Values.sha256(content.toByteArray()), consumed);
+        if (content.size() == 0 && declared > 0 && !String.valueOf(request.getContentType()).contains("form")) {
+            throw new IllegalStateException("an earlier filter has consumed the body, so retries cannot be compared");
+        }
+        return new RequestContent(body, Values.sha256(content.toByteArray()));
     }
 
     /**

@@ -5,18 +5,10 @@ import java.util.List;
 
 /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
 public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
-        Classifier classify, boolean store408, boolean durableClaim) {
-    /**
-     * Creates a route with durableClaim set to true: the guard commits the claim on its own pool before the handler's transaction begins. An adapter
-     * that uses such a route need not override the default methods of {@link Transaction}.
-     */
-    public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
-        this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
-    }
-
+        Classifier classify, boolean durableClaim) {
     /** Returns a copy of this route that commits its claim on the guard's pool before the transaction begins. */
     public Route withDurableClaim() {
-        return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
+        return new Route(recovers, optional, lease, ttl, limit, store, classify, true);
     }
 
     /** Returns whether the claim must be committed as a row before the handler's transaction begins. */

@@ -90,7 +90,7 @@ public final class RunOptions {
 
     Route toRoute() {
         Values.require(lease.compareTo(ttl) <= 0, "the lease is longer than the ttl");
-        return new Route(recovers, false, lease, ttl, limit, null, null, false, durableClaim);
+        return new Route(recovers, false, lease, ttl, limit, null, null, durableClaim);
     }
 
     private RunOptions change(Consumer<RunOptions> change) {

@@ -61,7 +61,7 @@ final class GuardedRoute {
         note = annotation.note().isEmpty() ? null : parseExpression(annotation.note());
         fingerprint = parseFingerprint(annotation.fingerprint());
         options = new Route(annotation.recovers(), annotation.optional(), parseDuration(annotation.lease()), parseDuration(annotation.ttl()),
-            annotation.limit(), List.of(annotation.store()), findClassifier(annotation.classify()), false, annotation.durableClaim());
+            annotation.limit(), List.of(annotation.store()), findClassifier(annotation.classify()), annotation.durableClaim());
         Assert.state(options.lease().compareTo(options.ttl()) <= 0, "the lease is longer than the ttl");
         Assert.state(annotation.transaction() || annotation.isolation() == Isolation.DEFAULT, "isolation needs transaction = true");
         Assert.state(options.lease().toMillis() > 0, "the lease is not positive");

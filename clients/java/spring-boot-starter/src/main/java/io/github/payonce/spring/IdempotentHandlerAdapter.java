@@ -79,7 +79,7 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
     public ModelAndView handle(HttpServletRequest request, HttpServletResponse response, Object handler) throws Exception {
         GuardedRoute route = routes.get(((HandlerMethod) handler).getMethod());
         route.setup().warnOfOuterTransaction();
-        Exchange exchange = new Exchange(null, route.options(), request, response); // GuardedCall chooses the guard.
+        Exchange exchange = new Exchange(route.options(), request, response);
         exchange.allowWaiting(route.allowWaiting());
         exchange.allowHtmlRefusals(template.allowsHtmlRefusals());
         try {
@@ -101,7 +101,6 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
      * that view. The guard cannot store the rendered page, because Spring renders the view after this adapter has returned.
      */
     private ModelAndView runHandler(GuardedRoute route, Exchange exchange, HttpServletRequest original, Object handler) throws Exception {
-        exchange.requireBody();
         HttpServletRequest request = original instanceof MultipartHttpServletRequest multipart
             ? new BufferedMultipartRequest(exchange.request(), multipart) : exchange.request();
         HttpServletResponse response = exchange.response();

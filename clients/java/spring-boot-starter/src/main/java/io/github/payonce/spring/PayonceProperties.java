@@ -4,7 +4,6 @@ import io.github.payonce.guard.Guard;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import org.springframework.boot.context.properties.ConfigurationProperties;
-import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 import org.springframework.boot.convert.DurationUnit;
 import org.springframework.util.Assert;
@@ -29,26 +28,9 @@ public record PayonceProperties(@DefaultValue("guard") String schema, @DefaultVa
      * Applies the default claim timeout and checks its range. The minimum is 500 ms, because half of the timeout becomes HikariCP's validation
      * timeout, which must be at least 250 ms.
      */
-    @ConstructorBinding
     public PayonceProperties {
         claimTimeout = claimTimeout == null ? Guard.CLAIM_TIMEOUT : claimTimeout;
         Assert.isTrue(claimTimeout.toMillis() >= 500 && claimTimeout.toHours() < 24, "payonce.claim-timeout must be between 500ms and a day");
-    }
-
-    /** Creates the settings with the default for {@code htmlRefusals}. */
-    public PayonceProperties(String schema, int poolSize, String url, String username, String password,
-            Duration claimTimeout, Integer maxWaiters) {
-        this(schema, poolSize, url, username, password, claimTimeout, maxWaiters, true);
-    }
-
-    /** Creates the settings with the default for {@code maxWaiters}. */
-    public PayonceProperties(String schema, int poolSize, String url, String username, String password, Duration claimTimeout) {
-        this(schema, poolSize, url, username, password, claimTimeout, null);
-    }
-
-    /** Creates the settings with the default claim timeout. */
-    public PayonceProperties(String schema, int poolSize, String url, String username, String password) {
-        this(schema, poolSize, url, username, password, null);
     }
 
     @Override

@@ -27,6 +27,6 @@ class SliceAutoConfiguration {
     @Bean
     @ConditionalOnMissingBean
     GuardTemplate payonceSliceGuardTemplate(ApplicationContext context) {
-        return new GuardTemplate(context, null, new PayonceProperties("guard", 1, null, null, null));
+        return new GuardTemplate(context, null, new PayonceProperties("guard", 1, null, null, null, null, null, true));
     }
 }
