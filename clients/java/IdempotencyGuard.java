@@ -8,6 +8,7 @@ import jakarta.servlet.ServletException;
 import jakarta.servlet.ServletInputStream;
 import jakarta.servlet.ServletOutputStream;
 import jakarta.servlet.ServletRequest;
+import jakarta.servlet.ServletRequestWrapper;
 import jakarta.servlet.ServletResponse;
 import jakarta.servlet.WriteListener;
 import jakarta.servlet.http.HttpServletRequest;
@@ -51,6 +52,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.time.temporal.Temporal;
+import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collection;
@@ -65,6 +67,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Properties;
+import java.util.Queue;
 import java.util.Set;
 import java.util.StringJoiner;
 import java.util.TreeMap;
@@ -105,6 +108,7 @@ import javax.sql.DataSource;
  *
  * <pre>context.addFilter("idempotency", IdempotencyGuard.scoped(pool, HttpServletRequest::getRemoteUser))</pre>
  *
+ * Without {@link #transaction}, the application also needs the filter {@link StoreResponses}.
  * Reserve the pool for the guard. Manual: https://github.com/payonce/payonce/blob/main/clients/java/README.md
  */
 public class IdempotencyGuard implements Filter {
@@ -157,20 +161,10 @@ public class IdempotencyGuard implements Filter {
 
     private final DataSource pool;
     private final Function<HttpServletRequest, ?> scope;
-    private final AtomicBoolean warned = new AtomicBoolean();
     private final AtomicBoolean warnedOfUnused = new AtomicBoolean();
     private final AtomicInteger waiters = new AtomicInteger();
-    private boolean legacy = true;
 
-    /**
-     * Creates a filter that differs from {@link #scoped} in these ways:
-     *
-     * <ul>
-     * <li>If the scope function returns null, the request runs unguarded instead of being rejected.
-     * <li>A 408 response is stored and replayed.
-     * <li>It does not throw if an earlier filter has consumed the request's body.
-     * </ul>
-     */
+    /** Creates the same filter as {@link #scoped}. */
     public IdempotencyGuard(DataSource pool, Function<HttpServletRequest, ?> scope) {
         this.pool = pool;
         this.scope = Objects.requireNonNull(scope, "scope is required: it keeps one caller's responses from another");
@@ -181,9 +175,12 @@ public class IdempotencyGuard implements Filter {
      * such as a tenant and a user. A request without a scope, or with a missing part, is rejected.
      */
     public static IdempotencyGuard scoped(DataSource pool, Function<HttpServletRequest, ?> scope) {
-        IdempotencyGuard guard = new IdempotencyGuard(pool, scope);
-        guard.legacy = false;
-        return guard;
+        return new IdempotencyGuard(pool, scope);
+    }
+
+    /** Returns true the first time a key is seen within three years. It protects only writes in {@code tx}. */
+    public boolean once(Connection tx, String owner, String id) throws SQLException {
+        return once(tx, owner, id, Guard.EVENT_TTL);
     }
 
     /**
@@ -213,22 +210,16 @@ public class IdempotencyGuard implements Filter {
             return;
         }
         Object owner = GuardTesting.isStandInActive() ? GuardTesting.checkScope(() -> Values.formatScope(scope.apply(request))) : scope.apply(request);
-        if (owner == null && legacy) {
-            if (!warned.getAndSet(true)) {
-                Guard.LOG.warning("a request without a scope is not guarded; IdempotencyGuard.scoped rejects such requests");
-            }
-            chain.doFilter(in, out);
-            return;
-        }
-        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, legacy, durableClaim);
+        Route route = new Route(recovers, optional, lease, ttl, limit, store, classify, durableClaim);
         Guard guard = new Guard(pool, schema, claimTimeout);
-        Exchange exchange = new Exchange(guard, route, request, (HttpServletResponse) out);
+        Exchange exchange = new Exchange(route, request, (HttpServletResponse) out);
         exchange.allowWaiting(new Waiting(waitFor, waiters, maxWaiters));
         exchange.allowHtmlRefusals(htmlRefusals);
+        exchange.expectRouter();
         exchange.attachNote(note == null ? null : () -> note.apply(exchange.request()));
         try {
             if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {
-                runServlet(exchange, chain);
+                chain.doFilter(exchange.request(), exchange.response());
             }
             exchange.respond();
         } catch (Throwable e) {
@@ -239,22 +230,8 @@ public class IdempotencyGuard implements Filter {
     }
 
     private boolean open(Exchange exchange, Guard guard, String owner) {
-        if (!legacy) {
-            exchange.requireBody();
-        }
         return exchange.open(guard, owner, key == null ? null : () -> key.apply(exchange.request()), fingerprint,
             transaction == null ? null : new JdbcTransaction(transaction, warnedOfUnused));
-    }
-
-    private void runServlet(Exchange exchange, FilterChain chain) throws IOException, ServletException {
-        try {
-            chain.doFilter(exchange.request(), exchange.response());
-        } catch (IOException | ServletException | RuntimeException e) {
-            if (transaction != null || !exchange.isResponseComplete()) {
-                throw e;
-            }
-            Guard.LOG.log(Level.SEVERE, "a servlet failed after its response", e);
-        }
     }
 
     /**
@@ -394,7 +371,7 @@ public class IdempotencyGuard implements Filter {
         /** A response as it is stored. body is null if it is too large to store. If result is null, the HTTP status decides what happens to the key. */
         record Ending(int status, String headers, byte[] body, Result result) {
             boolean mayCommit() {
-                return result == null ? status < 400 && status != 307 && status != 308 : result == Result.SUCCESS;
+                return result == null ? status < 400 : result == Result.SUCCESS;
             }
 
             String formatResult() {
@@ -525,8 +502,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Returns the key of a header that may repeat one key. The guard's SQL decides, because an earlier release may
-         * have stored the whole header. The transaction's database is asked if its account may call that SQL.
+         * Returns the key of a header that may repeat one key. The guard's SQL decides, because a stored key may be
+         * the whole header. The transaction's database is asked if its account may call that SQL.
          */
         static String resolveKey(Guard guard, Transaction transaction, String scope, String header) throws SQLException {
             String key = null;
@@ -684,20 +661,11 @@ public class IdempotencyGuard implements Filter {
 
         private final ByteArrayOutputStream body = new ByteArrayOutputStream();
         private PrintWriter writer;
-        private long length = -1;
         /** The message of sendError, or null if it was not called. */
         private String error;
 
         BufferedResponse(HttpServletResponse response) {
             super(response);
-        }
-
-        /**
-         * Returns whether the body has reached the declared Content-Length. A closed stream is no sign of a complete body, because try-with-resources
-         * also closes it after an exception.
-         */
-        boolean isComplete() {
-            return length == body().length;
         }
 
         byte[] body() {
@@ -713,10 +681,11 @@ public class IdempotencyGuard implements Filter {
         }
 
         void send() throws IOException {
-            if (error == null) {
-                getResponse().getOutputStream().write(body());
-            } else {
-                Responses.sendError((HttpServletResponse) getResponse(), getStatus(), body());
+            byte[] bytes = body();
+            if (error != null) {
+                Responses.sendError((HttpServletResponse) getResponse(), getStatus(), bytes);
+            } else if (bytes.length > 0) {
+                getResponse().getOutputStream().write(bytes);
             }
         }
 
@@ -746,17 +715,15 @@ public class IdempotencyGuard implements Filter {
             return stored;
         }
 
+        // The handler's Content-Length is dropped, because it would be wrong if an error response replaced the body. The container calculates it instead.
         @Override
         public void setContentLength(int bytes) {
-            length = bytes;
         }
 
         @Override
         public void setContentLengthLong(long bytes) {
-            length = bytes;
         }
 
-        // The handler's Content-Length is dropped, because it would be wrong if an error response replaced the body. The container calculates it instead.
         @Override
         public void setHeader(String name, String value) {
             if (!LENGTH.equalsIgnoreCase(name)) {
@@ -846,6 +813,7 @@ public class IdempotencyGuard implements Filter {
         @Override
         public void sendError(int status, String message) {
             super.setStatus(status);
+            setContentType(null); // Spring Boot cannot render its error page under the type of the replaced body.
             error = Objects.toString(message, "");
         }
 
@@ -1188,12 +1156,13 @@ public class IdempotencyGuard implements Filter {
      */
     private static final class ClaimShortcut {
         /**
-         * PostgreSQL evaluates this before it calls the claim's function, and returns no row if it is false. A session that
-         * has weakened synchronous_commit could lose the claim in a crash. The view pg_settings is slow, so it comes last.
+         * PostgreSQL evaluates this before it calls the claim's function, and returns no row if it is false. That function
+         * raises synchronous_commit from off to on, but a session that has chosen a level in between could lose the claim
+         * in a failover. The view pg_settings is slow, so it comes last.
          */
         private static final String IF_SUITABLE = " WHERE pg_catalog.current_setting('transaction_read_only') = 'off'"
             + " AND pg_catalog.current_setting('default_transaction_isolation') = 'read committed'"
-            + " AND CASE WHEN pg_catalog.current_setting('synchronous_commit') IN ('on', 'remote_apply') THEN true"
+            + " AND CASE WHEN pg_catalog.current_setting('synchronous_commit') IN ('off', 'on', 'remote_apply') THEN true"
             + " ELSE (SELECT setting = reset_val FROM pg_catalog.pg_settings WHERE name = 'synchronous_commit') END";
         private static final String CLAIM = DatabaseAttempt.SELECT_CLAIM + IF_SUITABLE + "; COMMIT";
         private static final String CLAIM_AND_SEAL = CLAIM + "; BEGIN; " + Contract.SEAL;
@@ -1687,7 +1656,7 @@ public class IdempotencyGuard implements Filter {
         private Object[] listStoreArguments(Ending ending, String state) {
             return lock != null ? lock.listStoreArguments(ending, state)
                 : new Object[] {id.scope(), id.key(), claimed.text("fence"), claimed.is("recovered"), id.target(), id.hash(), ending.status(),
-                    ending.headers(), ending.body(), ending.formatResult(), state, route.recovers(), route.store408(), Guard.toSeconds(route.ttl()), schema};
+                    ending.headers(), ending.body(), ending.formatResult(), state, route.recovers(), false, Guard.toSeconds(route.ttl()), schema};
         }
 
         private String chooseRecordStatement() {
@@ -1764,7 +1733,7 @@ public class IdempotencyGuard implements Filter {
 
     /**
      * One guarded HTTP request. A framework adapter first calls {@link #readBody} and then {@link #open}. If both return true, it runs the handler with
-     * {@link #request} and {@link #response}. It must always finish with {@link #respond} or {@link #abort}.
+     * {@link #request} and {@link #response}. It must always finish with {@link #respond} or {@link #abortOrReplay}.
      */
     public static final class Exchange {
         private static final Set<String> SAFE_METHODS = Set.of("GET", "HEAD", "OPTIONS", "TRACE");
@@ -1772,12 +1741,14 @@ public class IdempotencyGuard implements Filter {
         private static final Pattern QUOTED = Pattern.compile("\"((?:[^\"\\\\]|\\\\[\"\\\\]){0,255})\"(.{0,255})");
         private static final Pattern KEY = Pattern.compile("[ -~]{1,255}");
 
-        private final Guard guard;
         private final Route route;
         private final HttpServletRequest request;
         private final HttpServletResponse response;
         private final BufferedResponse buffered;
-        private final Map<String, List<String>> outerHeaders = new HashMap<>();
+        /** The headers that filters had set before the handler ran. */
+        private Map<String, List<String>> outerHeaders;
+        /** Where a success is stored later. If it is null, this class stores the success itself. */
+        private ResponseGate gate;
         private Waiting waiting = Waiting.NEVER;
         private Supplier<?> note;
         private RequestContent content;
@@ -1786,9 +1757,9 @@ public class IdempotencyGuard implements Filter {
         private Row substitute;
         private boolean threw;
         private boolean htmlRefusals = true;
+        private boolean hasRouter;
 
-        public Exchange(Guard guard, Route route, HttpServletRequest request, HttpServletResponse response) {
-            this.guard = guard;
+        public Exchange(Route route, HttpServletRequest request, HttpServletResponse response) {
             this.route = route;
             this.request = request;
             this.response = response;
@@ -1800,7 +1771,7 @@ public class IdempotencyGuard implements Filter {
             return SAFE_METHODS.contains(request.getMethod());
         }
 
-        /** Buffers the request's body. Returns false if it is too large. */
+        /** Buffers the request's body. Returns false if it is too large, and throws if other code has consumed it. */
         public boolean readBody() throws IOException, ServletException {
             content = RequestContent.read(request, route.limit());
             return content != null || reject("body_too_large");
@@ -1826,6 +1797,11 @@ public class IdempotencyGuard implements Filter {
             htmlRefusals = allowed;
         }
 
+        /** Declares that the guarded code may include a router, whose slash redirect must leave the key free. */
+        void expectRouter() {
+            hasRouter = true;
+        }
+
         /** Makes {@link #open} store a note with the key. Null means that the route has no note. */
         public void attachNote(Supplier<?> source) {
             note = source;
@@ -1833,18 +1809,13 @@ public class IdempotencyGuard implements Filter {
 
         /**
          * Claims the key, and returns whether the handler may run. If keySource is null, the key comes from the Idempotency-Key header. If transaction is
-         * null, the response is stored separately from the handler's rows.
+         * null, a success is stored when it reaches {@link StoreResponses}.
          */
-        public boolean open(String scope, Supplier<String> keySource, Transaction transaction) {
-            return open(guard, scope, keySource, Fingerprint.RAW, transaction);
-        }
-
-        /** Like the other {@code open}, but also takes a fingerprint, and the guard for the database that this request uses. */
-        public boolean open(Guard chosen, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
+        public boolean open(Guard guard, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
             List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
             if (GuardTesting.isStandInActive()) {
                 String first = keys.isEmpty() ? null : keys.get(0);
-                return start(chosen, transaction, new Attempt.Identity(null, first, null, null, null, formatNote()));
+                return start(guard, transaction, new Attempt.Identity(null, first, null, null, null, formatNote()));
             }
             String key = null;
             if (!keys.isEmpty() || !route.optional()) {
@@ -1864,18 +1835,19 @@ public class IdempotencyGuard implements Filter {
                 }
             }
             try {
-                key = resolveKey(chosen, transaction, scope, key, keySource == null);
+                key = resolveKey(guard, transaction, scope, key, keySource == null);
             } catch (SQLException e) {
-                return skipHandler(chosen.reportFailure(e));
+                return skipHandler(guard.reportFailure(e));
             }
-            return start(chosen, transaction, identify(scope, key, fingerprint));
+            gate = transaction == null && key != null ? ResponseGate.find(request) : null;
+            return start(guard, transaction, identify(scope, key, fingerprint));
         }
 
         /** An unquoted header with a comma may be several copies of one key. Any other key is returned unchanged. */
-        private String resolveKey(Guard chosen, Transaction transaction, String scope, String key, boolean isHeader)
+        private String resolveKey(Guard guard, Transaction transaction, String scope, String key, boolean isHeader)
                 throws SQLException {
             return isHeader && key != null && key.contains(",") && key.equals(request.getHeader("Idempotency-Key"))
-                ? Attempt.resolveKey(chosen, transaction, scope, key) : key;
+                ? Attempt.resolveKey(guard, transaction, scope, key) : key;
         }
 
         private Attempt.Identity identify(String scope, String key, Fingerprint fingerprint) {
@@ -1895,13 +1867,13 @@ public class IdempotencyGuard implements Filter {
             return note == null ? null : Arguments.formatNote(note.get());
         }
 
-        private boolean start(Guard chosen, Transaction transaction, Attempt.Identity id) {
-            Attempt attempt = Attempt.start(chosen, route, transaction, id, waiting);
+        private boolean start(Guard guard, Transaction transaction, Attempt.Identity id) {
+            Attempt attempt = Attempt.start(guard, route, transaction, id, waiting);
             if (!attempt.isClaimed()) {
                 return skipHandler(attempt.opened);
             }
             running = attempt;
-            response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
+            outerHeaders = Responses.copyHeaders(response);
             request.setAttribute(Claim.class.getName(), attempt.claim);
             return true;
         }
@@ -1920,35 +1892,50 @@ public class IdempotencyGuard implements Filter {
         /** Records and sends the handler's response. If the guard has a replay or an error to send, it sends that instead. */
         public void respond() throws IOException {
             if (running != null) {
-                Row row = close();
-                if (!SENT_AS_IS.contains(row.outcome())) {
-                    replaceResponse(row);
-                }
+                end(describeEnding());
             }
             if (substitute == null) {
                 buffered.send();
-            } else if (substitute.outcome().equals("replay")) {
-                Responses.sendReplay(request, response, substitute);
             } else {
-                if (substitute.outcome().equals("other_schema")) {
-                    Guard.LOG.severe(Contract.OTHER_SCHEMA_MESSAGE);
-                }
-                boolean hidesDoubt = substitute.outcome().equals("mismatch") && substitute.is("in_doubt");
-                String problem = hidesDoubt ? "mismatch_in_doubt" : substitute.outcome();
-                Responses.sendProblem(request, response, problem, htmlRefusals);
+                sendOutcome(response, substitute);
             }
         }
 
-        /** Ends the attempt without sending anything, because code outside the guard will send the response for this error. */
-        public void abort(Throwable error) {
-            if (running != null) {
-                closeWithError(error);
+        private void end(Attempt.Ending ending) {
+            if (gate != null && ending.mayCommit()) {
+                gate.hold(new HeldSuccess(this, running, ending));
+                running = null;
+                return;
             }
+            Attempt attempt = running;
+            running = null;
+            Row row = attempt.close(ending);
+            if (!SENT_AS_IS.contains(row.outcome())) {
+                replaceResponse(row);
+            }
+        }
+
+        /** Sends a replay or one of the guard's errors. */
+        void sendOutcome(HttpServletResponse target, Row row) throws IOException {
+            if (row.outcome().equals("replay")) {
+                Responses.sendReplay(request, target, row);
+                return;
+            }
+            if (row.outcome().equals("other_schema")) {
+                Guard.LOG.severe(Contract.OTHER_SCHEMA_MESSAGE);
+            }
+            boolean hidesDoubt = row.outcome().equals("mismatch") && row.is("in_doubt");
+            Responses.sendProblem(request, target, hidesDoubt ? "mismatch_in_doubt" : row.outcome(), htmlRefusals);
+        }
+
+        Map<String, List<String>> outerHeaders() {
+            return outerHeaders;
         }
 
         /**
-         * Like {@link #abort}, but if a key with a note was settled while the handler ran, this method sends the stored
-         * response and returns true. The caller must then send nothing.
+         * Ends the attempt after an error, for which code outside the guard will send the response. But if a key with a
+         * note was settled while the handler ran, this method sends the stored response and returns true. The caller must
+         * then send nothing.
          */
         public boolean abortOrReplay(Throwable error) throws IOException {
             Attempt attempt = running;
@@ -1971,34 +1958,31 @@ public class IdempotencyGuard implements Filter {
 
         private void replaceResponse(Row instead) {
             substitute = instead;
-            response.reset();
-            outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
+            Responses.reset(response, outerHeaders);
         }
 
-        /** Throws if other code had consumed the body before {@link #readBody} ran. */
-        public void requireBody() {
-            if (content.consumed()) {
-                throw new IllegalStateException("an earlier filter has consumed the body, so retries cannot be compared");
-            }
-        }
-
-        boolean isResponseComplete() {
-            return buffered.isComplete();
-        }
-
-        private Row close() {
+        private Attempt.Ending describeEnding() {
             byte[] body = buffered.body();
             int status = buffered.getStatus();
             Result result = running.claim.declared == null ? classify(status, body) : running.claim.declared;
+            if (result == null && (status == 307 || status == 308)) {
+                // The guard's SQL would release the key for these statuses, although the handler has run.
+                result = hasRouter && isSlashRedirect() ? Result.NO_EFFECT : Result.SUCCESS;
+            }
             String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
             Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
             if (threw && ending.mayCommit()) {
                 Guard.LOG.warning("a handler threw, but its response looks like a success; the guard treats it as a 500, and rolls back its transaction");
-                ending = new Attempt.Ending(500, headers, ending.body(), null);
+                return new Attempt.Ending(500, headers, ending.body(), null);
             }
-            Attempt attempt = running;
-            running = null;
-            return attempt.close(ending);
+            return ending;
+        }
+
+        /** Returns whether the response redirects to the request's own path, with a final slash added or removed. */
+        private boolean isSlashRedirect() {
+            String path = request.getRequestURI();
+            String target = String.valueOf(buffered.getHeader("Location")).replaceAll("^https?://[^/]*|\\?.*", "");
+            return target.equals(path + "/") || path.equals(target + "/");
         }
 
         private Result classify(int status, byte[] body) {
@@ -2074,6 +2058,8 @@ public class IdempotencyGuard implements Filter {
     public static final class Guard {
         /** The default timeout for connecting and claiming a key. */
         public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
+        /** How long the keys of once and run last by default. That is longer than any provider redelivers an event. */
+        public static final Duration EVENT_TTL = Duration.ofDays(1095);
         static final long CLOSE_TIMEOUT_MS = 10_000;
         /**
          * The logger is named after the class IdempotencyGuard. The name is built as text, because a worker without the servlet API cannot load that
@@ -2543,8 +2529,11 @@ public class IdempotencyGuard implements Filter {
         }
     }
 
-    /** For an application's tests and development profile: a stand-in for the guard, and a reset of its keys. Production code must not call this class. */
+    /** For an application's tests: a stand-in for the guard, and a reset of its keys. */
     public static final class GuardTesting {
+        /** A test library on the class path would prove nothing, because some libraries bring JUnit into production. */
+        private static final Pattern TEST_RUNNER =
+            Pattern.compile("(org\\.(junit|testng|scalatest|springframework\\.test)|io\\.(cucumber|kotest))\\.");
         private static final Set<StandIn> ACTIVE = ConcurrentHashMap.newKeySet();
 
         private GuardTesting() {
@@ -2554,11 +2543,22 @@ public class IdempotencyGuard implements Filter {
          * Replaces the guard in this process with a fake, the stand-in, until the returned StandIn is closed. Nothing is de-duplicated: every guarded
          * handler and job runs with a fake claim, even without a key, and {@code once} always returns true. A route's transaction still commits if the
          * handler succeeds, and rolls back otherwise.
+         *
+         * @throws IllegalStateException unless a test framework is running the calling thread
          */
         public static StandIn startStandIn() {
+            if (!isCalledByTest()) {
+                throw new IllegalStateException("the stand-in de-duplicates nothing, so only a test's own thread may start "
+                    + "it; for development, use PostgreSQL with payonce.initialize-schema=true");
+            }
             StandIn standIn = new StandIn();
             ACTIVE.add(standIn);
             return standIn;
+        }
+
+        static boolean isCalledByTest() {
+            return StackWalker.getInstance()
+                .walk(frames -> frames.anyMatch(frame -> TEST_RUNNER.matcher(frame.getClassName()).lookingAt()));
         }
 
         public static boolean isStandInActive() {
@@ -2767,6 +2767,67 @@ public class IdempotencyGuard implements Filter {
 
         private static boolean matches(Pattern start, String sql) {
             return sql != null && start.matcher(sql).lookingAt();
+        }
+    }
+
+    /** A handler's success on its way to {@link StoreResponses}. Its key stays claimed until then. */
+    private static final class HeldSuccess {
+        /** The status that replaces a success is never classified, because a 401 or a 429 would release the key. */
+        private static final Attempt.Ending LOST = new Attempt.Ending(500, "{}", new byte[0], Result.UNKNOWN);
+
+        private final Exchange exchange;
+        private final Attempt attempt;
+        private final Attempt.Ending ending;
+        /** All headers that the response had when the handler ended. */
+        private final Map<String, List<String>> headers;
+
+        HeldSuccess(Exchange exchange, Attempt attempt, Attempt.Ending ending) {
+            this.exchange = exchange;
+            this.attempt = attempt;
+            this.ending = ending;
+            headers = Responses.copyHeaders(exchange.response());
+        }
+
+        /** Stores the handler's response, unless a filter has replaced it. Changes {@code leaving} if that fails. */
+        void store(HttpServletResponse leaving) throws IOException {
+            if (!isStillSuccess(leaving)) {
+                abandon("a filter or interceptor replaced a success with the status " + leaving.getStatus());
+            } else if (attempt.claim.declared == Result.UNKNOWN) {
+                attempt.close(LOST);
+                replace(leaving, Row.withOutcome("unconfirmed"));
+            } else {
+                Row row = attempt.close(ending);
+                if (!row.outcome().equals("completed")) {
+                    replace(leaving, row);
+                }
+            }
+        }
+
+        void abandon(String reason) {
+            Guard.LOG.warning(reason + "; if a filter does that on purpose, as after a timeout, register another "
+                + "StoreResponses after that filter and before any filter that commits");
+            attempt.close(LOST);
+        }
+
+        private boolean isStillSuccess(HttpServletResponse leaving) {
+            int status = leaving.getStatus();
+            if (status / 100 != 3) {
+                return status < 300 || status == ending.status();
+            }
+            return ending.status() / 100 == 3
+                && Objects.equals(headers.get("Location"), Responses.copyHeaders(leaving).get("Location"));
+        }
+
+        /** Keeps the headers that filters have added since the handler ended, such as a session's cookie. */
+        private void replace(HttpServletResponse leaving, Row instead) throws IOException {
+            Map<String, List<String>> kept = exchange.outerHeaders();
+            Responses.copyHeaders(leaving).forEach((name, values) -> values.stream()
+                .filter(value -> !headers.getOrDefault(name, List.of()).contains(value))
+                .forEach(value -> kept.computeIfAbsent(name, unused -> new ArrayList<>()).add(value)));
+            // The new body does not pass through the filters that have described the old one.
+            List.of("Content-Encoding", "Content-Length", "ETag").forEach(kept::remove);
+            Responses.reset(leaving, kept);
+            exchange.sendOutcome(leaving, instead);
         }
     }
 
@@ -3311,7 +3372,7 @@ public class IdempotencyGuard implements Filter {
             Attempt.Identity id = attempt.id;
             Route route = attempt.route;
             return new Object[] {id.scope(), id.key(), row.text("ticket"), id.target(), id.hash(), ending.status(), ending.headers(), ending.body(),
-                ending.formatResult(), state, route.store408(), id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
+                ending.formatResult(), state, false, id.previousHash(), Guard.toSeconds(route.lease()), Guard.toSeconds(route.ttl())};
         }
 
         void release() {
@@ -3795,21 +3856,59 @@ public class IdempotencyGuard implements Filter {
     }
 
     /** A request's body and its hash. A retry is compared with the stored hash, so the calculation must never change. */
-    private static record RequestContent(byte[] body, byte[] hash, boolean consumed) {
-        /** Returns null if the content exceeds the limit. */
+    private static record RequestContent(byte[] body, byte[] hash) {
+        private static final String FORM = "application/x-www-form-urlencoded";
+        private static final String MULTIPART = "multipart/form-data";
+        /** A multipart form without fields is only its closing boundary, which has at most this many bytes. */
+        private static final int MAX_EMPTY_MULTIPART = 80;
+
+        /** Returns null if the content exceeds the limit. Throws if it is lost, because all bodies would then be alike. */
         static RequestContent read(HttpServletRequest request, int limit) throws IOException, ServletException {
             ByteArrayOutputStream content = new ByteArrayOutputStream();
             long declared = request.getContentLengthLong();
             if (declared > limit || !hashForm(request, limit, content)) {
                 return null;
             }
-            byte[] body = request.getInputStream().readNBytes((int) Math.min(limit + 1L, Integer.MAX_VALUE));
+            ServletInputStream stream = request.getInputStream();
+            boolean wasDrained = declared < 0 && isDrainedByFilter(request, stream);
+            byte[] body = stream.readNBytes((int) Math.min(limit + 1L, Integer.MAX_VALUE));
             if (body.length > limit) {
                 return null;
             }
+            if (body.length == 0 && (declared > 0 || wasDrained) && !isParsedForm(request, declared)) {
+                throw new IllegalStateException("an earlier filter has consumed the body, so retries cannot be compared");
+            }
             content.writeBytes(body);
-            boolean consumed = content.size() == 0 && declared > 0 && !String.valueOf(request.getContentType()).contains("form");
-            return new RequestContent(body, Values.sha256(content.toByteArray()), consumed);
+            return new RequestContent(body, Values.sha256(content.toByteArray()));
+        }
+
+        /**
+         * For a body of unknown length. Only the container's own stream is asked, because a wrapper's may be a copy of an
+         * empty body, or may not implement isFinished.
+         */
+        private static boolean isDrainedByFilter(HttpServletRequest request, ServletInputStream stream) {
+            ServletRequest own = request;
+            while (own instanceof ServletRequestWrapper wrapper) {
+                own = wrapper.getRequest();
+            }
+            return request.getHeader("Transfer-Encoding") != null
+                && stream.getClass().getPackage() == own.getClass().getPackage() && stream.isFinished();
+        }
+
+        /** Returns whether the body is a form whose fields the container has, or one that may have had no fields. */
+        private static boolean isParsedForm(HttpServletRequest request, long declared)
+                throws IOException, ServletException {
+            if (hasType(request, MULTIPART)) {
+                return declared <= MAX_EMPTY_MULTIPART || !request.getParts().isEmpty();
+            }
+            long inQuery = Stream.of(Objects.toString(request.getQueryString(), "").split("&"))
+                .filter(field -> !field.isEmpty()).count();
+            return hasType(request, FORM) && (declared < 0
+                || request.getParameterMap().values().stream().mapToInt(values -> values.length).sum() > inQuery);
+        }
+
+        private static boolean hasType(HttpServletRequest request, String type) {
+            return String.valueOf(request.getContentType()).regionMatches(true, 0, type, 0, type.length());
         }
 
         /**
@@ -3817,9 +3916,8 @@ public class IdempotencyGuard implements Filter {
          * still work in the handler. Returns false if the form is too large.
          */
         private static boolean hashForm(HttpServletRequest request, int limit, ByteArrayOutputStream content) throws IOException, ServletException {
-            String type = String.valueOf(request.getContentType()).toLowerCase(Locale.ROOT);
             long size = 0;
-            if (type.startsWith("multipart/form-data")) {
+            if (hasType(request, MULTIPART)) {
                 for (Part part : request.getParts()) {
                     size += part.getSize();
                     if (size > limit) {
@@ -3831,7 +3929,7 @@ public class IdempotencyGuard implements Filter {
                         content.writeBytes(Values.sha256(bytes.readAllBytes()));
                     }
                 }
-            } else if (type.startsWith("application/x-www-form-urlencoded")) {
+            } else if (hasType(request, FORM)) {
                 for (Map.Entry<String, String[]> field : new TreeMap<>(request.getParameterMap()).entrySet()) {
                     for (String value : field.getValue()) {
                         size += field.getKey().length() + value.length();
@@ -3843,6 +3941,103 @@ public class IdempotencyGuard implements Filter {
                 }
             }
             return size <= limit;
+        }
+    }
+
+    /**
+     * The response that {@link StoreResponses} passes down the chain. It lets everything through until a guarded handler
+     * succeeds. From then on it buffers, so that the client gets nothing before that success is stored.
+     */
+    private static final class ResponseGate extends HttpServletResponseWrapper {
+        static final String ATTRIBUTE = ResponseGate.class.getName();
+
+        /** A request has several successes if it passes guards with different scopes. */
+        private final Queue<HeldSuccess> successes = new ArrayDeque<>(1);
+        private volatile BufferedResponse buffer;
+        private boolean hasLeft;
+
+        ResponseGate(HttpServletResponse response) {
+            super(response);
+        }
+
+        /** Returns the innermost gate that a request has passed. Only a test may have none, and then gets null. */
+        static ResponseGate find(ServletRequest request) {
+            ResponseGate gate = (ResponseGate) request.getAttribute(ATTRIBUTE);
+            if (gate == null && !GuardTesting.isCalledByTest()) {
+                throw new IllegalStateException("a route without transaction needs the filter StoreResponses before all "
+                    + "others: servletContext.addFilter(\"store\", new StoreResponses())"
+                    + ".addMappingForUrlPatterns(null, false, \"/*\")");
+            }
+            return gate;
+        }
+
+        /** Takes a success whose response is about to be written. Its handler may have run on another thread. */
+        synchronized void hold(HeldSuccess success) {
+            if (hasLeft) {
+                success.abandon("the request ended before its handler");
+                return;
+            }
+            successes.add(success);
+            if (buffer == null) {
+                buffer = new BufferedResponse((HttpServletResponse) getResponse());
+                setResponse(buffer);
+            }
+        }
+
+        /** Call this when the chain has returned. */
+        synchronized void storeAndSend() throws IOException {
+            hasLeft = true;
+            for (; !successes.isEmpty(); successes.remove()) {
+                successes.element().store(this);
+            }
+            if (buffer != null) {
+                buffer.send();
+            }
+        }
+
+        /** Call this last. Successes are left only after an exception. */
+        synchronized void abandonUnstored() {
+            hasLeft = true;
+            successes.forEach(success -> success.abandon("an exception followed a success"));
+        }
+
+        /** A filter that compresses may take the stream before the handler runs, so each call asks where it must go. */
+        @Override
+        public ServletOutputStream getOutputStream() throws IOException {
+            ServletOutputStream direct = super.getOutputStream();
+            return buffer != null ? direct : new ServletOutputStream() {
+                @Override public void write(int part) throws IOException {
+                    choose().write(part);
+                }
+
+                @Override public void write(byte[] part, int from, int count) throws IOException {
+                    choose().write(part, from, count);
+                }
+
+                @Override public void print(String text) throws IOException {
+                    choose().print(text); // Some containers apply the response's charset here.
+                }
+
+                @Override public void flush() throws IOException {
+                    choose().flush();
+                }
+
+                @Override public void close() throws IOException {
+                    choose().close();
+                }
+
+                @Override public boolean isReady() {
+                    return choose().isReady();
+                }
+
+                @Override public void setWriteListener(WriteListener listener) {
+                    choose().setWriteListener(listener);
+                }
+
+                private ServletOutputStream choose() {
+                    return buffer == null ? direct : buffer.getOutputStream();
+                }
+            };
         }
     }
 
@@ -3918,6 +4113,18 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
+        static Map<String, List<String>> copyHeaders(HttpServletResponse response) {
+            Map<String, List<String>> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+            response.getHeaderNames().forEach(name -> headers.put(name, new ArrayList<>(response.getHeaders(name))));
+            return headers;
+        }
+
+        /** Discards a response, apart from the given headers. */
+        static void reset(HttpServletResponse response, Map<String, List<String>> kept) {
+            response.reset();
+            kept.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
+        }
+
         static void sendError(HttpServletResponse response, int status, byte[] message) throws IOException {
             if (message.length == 0) {
                 response.sendError(status);
@@ -3988,18 +4195,10 @@ public class IdempotencyGuard implements Filter {
 
     /** The options of a guarded route, for adapters. {@link IdempotencyGuard} describes them. */
     public record Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store,
-            Classifier classify, boolean store408, boolean durableClaim) {
-        /**
-         * Creates a route with durableClaim set to true: the guard commits the claim on its own pool before the handler's transaction begins. An adapter
-         * that uses such a route need not override the default methods of {@link Transaction}.
-         */
-        public Route(boolean recovers, boolean optional, Duration lease, Duration ttl, int limit, List<String> store, Classifier classify, boolean store408) {
-            this(recovers, optional, lease, ttl, limit, store, classify, store408, true);
-        }
-
+            Classifier classify, boolean durableClaim) {
         /** Returns a copy of this route that commits its claim on the guard's pool before the transaction begins. */
         public Route withDurableClaim() {
-            return new Route(recovers, optional, lease, ttl, limit, store, classify, store408);
+            return new Route(recovers, optional, lease, ttl, limit, store, classify, true);
         }
 
         /** Returns whether the claim must be committed as a row before the handler's transaction begins. */
@@ -4062,14 +4261,14 @@ public class IdempotencyGuard implements Filter {
         private boolean transaction;
         private boolean durableClaim;
         private Duration lease = Duration.ofMinutes(1);
-        private Duration ttl = Duration.ofDays(30);
+        private Duration ttl = Guard.EVENT_TTL;
         private int limit = 1 << 20;
         private Duration waitFor = Duration.ZERO;
 
         private RunOptions() {
         }
 
-        /** Returns the default options: a lease of 60 seconds, a TTL of 30 days and a result limit of 1 MiB. All other options are off. */
+        /** Returns the default options: a lease of 60 seconds, a TTL of three years and a result limit of 1 MiB. All other options are off. */
         public static RunOptions defaults() {
             return new RunOptions();
         }
@@ -4141,7 +4340,7 @@ public class IdempotencyGuard implements Filter {
 
         Route toRoute() {
             Values.require(lease.compareTo(ttl) <= 0, "the lease is longer than the ttl");
-            return new Route(recovers, false, lease, ttl, limit, null, null, false, durableClaim);
+            return new Route(recovers, false, lease, ttl, limit, null, null, durableClaim);
         }
 
         private RunOptions change(Consumer<RunOptions> change) {
@@ -4318,6 +4517,35 @@ public class IdempotencyGuard implements Filter {
             boolean failed = connection != null && ending.mayCommit() && !commitTransaction(() -> completed);
             endTransaction();
             return failed ? Row.withOutcome("failed") : completed;
+        }
+    }
+
+    /**
+     * Marks where a success is stored, on routes without the option transaction. Register it before all other filters, so
+     * that they have committed by then. Spring Boot's starter does that itself.
+     *
+     * <pre>context.addFilter("store", new StoreResponses()).addMappingForUrlPatterns(null, false, "/*")</pre>
+     *
+     * If a request passes several of these filters, the innermost one stores its success.
+     */
+    public static class StoreResponses implements Filter {
+        @Override
+        public void doFilter(ServletRequest in, ServletResponse out, FilterChain chain)
+                throws IOException, ServletException {
+            if (Exchange.isSafe((HttpServletRequest) in)) {
+                chain.doFilter(in, out);
+                return;
+            }
+            ResponseGate gate = new ResponseGate((HttpServletResponse) out);
+            Object outer = in.getAttribute(ResponseGate.ATTRIBUTE);
+            in.setAttribute(ResponseGate.ATTRIBUTE, gate);
+            try {
+                chain.doFilter(in, gate);
+                gate.storeAndSend();
+            } finally {
+                gate.abandonUnstored();
+                in.setAttribute(ResponseGate.ATTRIBUTE, outer);
+            }
         }
     }
 

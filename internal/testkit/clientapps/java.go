@@ -15,18 +15,18 @@ func FindMavenCache(ctx context.Context, root string) (string, error) {
 }
 
 // buildJava builds a Java app. The runtime "java" is the servlet app that uses the single-file IdempotencyGuard.java.
-// The Spring Boot apps are "java/boot4-jpa", "java/boot3-mybatis", "java/boot3.0-jdbc" and "java/twin".
+// The Spring Boot apps are "java/boot4-jpa", "java/boot3-mybatis", "java/boot3.0-jdbc", "java/twin" and "java/late".
 func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error) {
 	_, stack, isSpring := strings.Cut(runtime, "/")
-	suite := findSuite(root)
+	const suite = "tests/packages/conformance"
 	if !isSpring {
 		path, err := compileJava(ctx, root, dir, "servlet", "clients/java/IdempotencyGuard.java", suite+"/apps/App.java")
 		return formatJavaCommand(dir, path, "App"), err
 	}
 	app := suite + "/frameworks/spring/"
-	if stack == "twin" {
-		return BuildSpringApp(ctx, root, dir, "boot4-junit", "twin.TwinApplication",
-			"clients/java/tests/src/test/resources", app+"twin/*.java")
+	if class, ok := map[string]string{"twin": "twin.TwinApplication", "late": "late.LateApplication"}[stack]; ok {
+		return BuildSpringApp(ctx, root, dir, "boot4-junit", class,
+			"clients/java/tests/src/test/resources", app+stack+"/*.java")
 	}
 	_, layer, _ := strings.Cut(stack, "-")
 	return BuildSpringApp(ctx, root, dir, stack, "shop.ShopApplication", app+"resources",

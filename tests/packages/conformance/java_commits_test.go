@@ -25,6 +25,14 @@ import org.springframework.web.bind.annotation.*;
 class Surroundings implements Filter {
     @org.springframework.beans.factory.annotation.Autowired
     private TransactionTemplate transactions;
+    @org.springframework.beans.factory.annotation.Autowired
+    private org.springframework.jdbc.core.JdbcTemplate jdbc;
+    @PostMapping("/orders")
+    @ResponseStatus(org.springframework.http.HttpStatus.CREATED)
+    @io.github.payonce.spring.Idempotent(scope = "getHeader('X-User')")
+    public void create(@RequestBody java.util.Map<String, String> order) {
+        jdbc.update("INSERT INTO orders (item) VALUES (?)", order.get("item"));
+    }
     @PostMapping("/calls")
     @io.github.payonce.spring.Idempotent(scope = "'shop'")
     public String call() { return "called"; }
@@ -40,7 +48,7 @@ class Surroundings implements Filter {
     }
 }`
 
-// TestJavaSpringPagesUnderFaults runs the README's app and the recipe for a filter's transaction in one application.
+// TestJavaSpringPagesUnderFaults runs the README's app and a route whose filter commits in one application.
 // Its URL names a primary and its standby.
 func TestJavaSpringPagesUnderFaults(t *testing.T) {
 	t.Parallel()
@@ -48,7 +56,6 @@ func TestJavaSpringPagesUnderFaults(t *testing.T) {
 	p, primary := newProject(t), startServer(t)
 	p.db = primary.Empty(t)
 	p.write("Shop.java", p.readBlock(readme, " added\n"))
-	p.write("OrderController.java", p.readBlock("clients/java/docs/spring.md", "class OrderController"))
 	p.write("Surroundings.java", springSurroundings)
 	command, err := clientapps.BuildSpringApp(t.Context(), findRoot(t), t.TempDir(), "boot4-junit", "shop.Shop",
 		"clients/java/tests/src/test/resources", p.dir+"/*.java")
@@ -64,7 +71,7 @@ func TestJavaSpringPagesUnderFaults(t *testing.T) {
 		"SPRING_DATASOURCE_USERNAME="+database.User.Username(), "SPRING_DATASOURCE_PASSWORD="+password,
 		"SERVER_ADDRESS=127.0.0.1", "PAYONCE_POOLSIZE=1")
 	h := startHeldOrders(p, "export SERVER_PORT=$PORT; exec sh start.sh")
-	h.check("/orders", true)
+	h.check("/orders", false)
 
 	charge := newRequest("/charges").with("X-Tenant", "acme").with("X-User", "alice").withBody(`{"amount": 5}`)
 	h.server.expect(t, charge, "201")

@@ -29,7 +29,6 @@ const springProject = `<project xmlns="http://maven.apache.org/POM/4.0.0">
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-starter-web</artifactId></dependency>
     <dependency><groupId>org.postgresql</groupId><artifactId>postgresql</artifactId><scope>runtime</scope></dependency>
     <dependency><groupId>org.springframework.boot</groupId><artifactId>spring-boot-liquibase</artifactId></dependency>
-    <dependency><groupId>com.h2database</groupId><artifactId>h2</artifactId></dependency>
     %s
   </dependencies>
 </project>`
@@ -82,7 +81,6 @@ func TestJavaReadme(t *testing.T) {
 	p.write("src/main/java/shop/Bank.java", timingOutProvider)
 	p.write("src/main/java/shop/Orders.java", p.readBlock(page, "class Orders"))
 	p.write("src/main/java/shop/Guests.java", p.readBlock(spring, "class Guests"))
-	p.write("src/main/java/shop/Development.java", p.readBlock("clients/java/docs/testing.md", "class Development"))
 	p.write("src/main/java/shop/Billing.java", p.readBlock("clients/java/docs/jobs.md", "record Billing"))
 	p.write("src/main/java/shop/Queue.java", invoiceQueue)
 	p.write("target/classes/db/changelog/db.changelog-master.yaml", p.readBlock(spring, "databaseChangeLog"))
@@ -125,13 +123,6 @@ func TestJavaReadme(t *testing.T) {
 	s.expect(t, signup, "201")
 	s.expect(t, signup.withBody(`{"email": "a@example.com", "password": "second"}`), "201 replay")
 	s.expect(t, signup.with("Cookie", "basket=b2"), "201")
-	app.Kill()
-
-	s.App, err = clientapps.Start(t.Context(), start, createLog(t), "SERVER_ADDRESS=127.0.0.1", "LIQUIBASE_ANALYTICS_ENABLED=false", "SPRING_PROFILES_ACTIVE=h2",
-		"SPRING_DATASOURCE_URL=jdbc:h2:mem:shop;INIT=CREATE TABLE IF NOT EXISTS charges (id uuid, amount int)")
-	require.NoError(t, err)
-	defer s.Kill()
-	s.expect(t, r, "201", "201")
 }
 
 func checkJar(t *testing.T, path string) {

@@ -25,15 +25,20 @@ func listJavaTargets() []*target {
 		{"durable claim", true, checkSpringDurableClaim},
 		{"transactional test", true, checkSpringRollbackTest},
 	}
+	replaced := []string{"error after the response"} // by checkServletLateError
 	rotation := scenario{"rotated password", true, checkSpringPassword}
 	return []*target{
-		{name: "java", runtime: "java", short: true, environments: true, pooled: true, env: pooled, trips: promisedTrips, own: []scenario{
-			{"options", true, checkServletOptions},
-			{"own rollback", true, checkServletRollback},
-			{"earlier write", true, checkServletEarlierWrite},
-			{"full pool", true, checkServletFullPool},
-		}},
-		{name: "java-dbcp", runtime: "java", env: []string{"DBCP=1"}},
+		{
+			name: "java", runtime: "java", short: true, environments: true, pooled: true, env: pooled,
+			trips: promisedTrips, without: replaced, own: []scenario{
+				{"options", true, checkServletOptions},
+				{"own rollback", true, checkServletRollback},
+				{"earlier write", true, checkServletEarlierWrite},
+				{"full pool", true, checkServletFullPool},
+				{"exception after the response", true, checkServletLateError},
+			},
+		},
+		{name: "java-dbcp", runtime: "java", env: []string{"DBCP=1"}, without: replaced},
 		{
 			name: "spring-boot4-jpa", runtime: "java/boot4-jpa", short: true, environments: true, tutorial: true, trips: promisedTrips,
 			own: append(slices.Clip(spring), rotation, scenario{"flush", true, checkSpringFlush}),
@@ -49,6 +54,16 @@ func listJavaTargets() []*target {
 				scenario{"wrong routes", true, checkSpringStartup}),
 		},
 	}
+}
+
+func TestJavaLateCommits(t *testing.T) {
+	t.Parallel()
+	runLateCommits(t, &target{name: "spring", runtime: "java/late"})
+}
+
+// The guard cannot tell a servlet's late exception from the failed commit of a filter that follows the guard.
+func checkServletLateError(t *testing.T, s *target) {
+	s.expect(t, newRequest("/charges", `"then":"fail"`, `"padding":5000`), "500", "409 outcome_unknown")
 }
 
 func checkServletRollback(t *testing.T, s *target) {

@@ -52,7 +52,8 @@ public class App {
         tomcat.getConnector().setProperty("address", "127.0.0.1");
         tomcat.getConnector().setProperty("compression", "on");
         context = tomcat.addContext("", null);
-        filter("/*", (request, out, chain) -> {
+        filter("store", "/*", new IdempotencyGuard.StoreResponses());
+        filter("login", "/*", (request, out, chain) -> {
             HttpServletResponse response = (HttpServletResponse) out;
             response.setHeader("Access-Control-Allow-Origin", "*");
             if (((HttpServletRequest) request).getHeader("Authorization") == null) {
@@ -232,6 +233,10 @@ public class App {
         if (status == 503) {
             claim.release();
         }
+        if (status == 307 || status == 308) {
+            response.setStatus(status);
+            return;
+        }
         if (status != 201) {
             response.sendError(status, "declined");
             return;
@@ -303,18 +308,18 @@ public class App {
         guard.claimTimeout = Duration.ofSeconds(Long.parseLong(System.getenv().getOrDefault("CLAIM_TIMEOUT", "2")));
         // A test counts the app's connections during a request to /one-connection. The filter's init method would open
         // an extra connection in that route's pool. To skip init, register only doFilter.
-        filter(path, path.equals("/one-connection") ? guard::doFilter : guard);
+        filter(path, path, path.equals("/one-connection") ? guard::doFilter : guard);
         serve(path, handler);
         return guard;
     }
 
-    static void filter(String path, Filter filter) {
+    static void filter(String name, String path, Filter filter) {
         FilterDef definition = new FilterDef();
-        definition.setFilterName(path);
+        definition.setFilterName(name);
         definition.setFilter(filter);
         context.addFilterDef(definition);
         FilterMap map = new FilterMap();
-        map.setFilterName(path);
+        map.setFilterName(name);
         map.addURLPattern(path);
         context.addFilterMap(map);
     }

@@ -17,16 +17,16 @@ import org.springframework.web.bind.annotation.PostMapping;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RestController;
 
-/** The recommended checkout. For an earlier release, build.sh removes the lines that name a later format. */
+/** The recommended checkout. */
 @RestController
 public class Checkout {
     private static final ObjectMapper JSON = new ObjectMapper();
-    private static final String NOTE = "{order_id: #cart.order, use_reference: #cart.useReference}";
+    private static final String NOTE = "{order_id: #cart.order}";
 
     private final JdbcTemplate jdbc;
     private final GuardTemplate guard;
 
-    public record Cart(@JsonProperty("order_id") String order, @JsonProperty("use_reference") boolean useReference) { }
+    public record Cart(@JsonProperty("order_id") String order) { }
 
     Checkout(JdbcTemplate jdbc, GuardTemplate guard) {
         this.jdbc = jdbc;
@@ -35,7 +35,7 @@ public class Checkout {
 
     @PostMapping("/checkout/routes/transaction")
     @Idempotent(
-        note = NOTE, // format 7
+        note = NOTE,
         scope = "'shop'", lease = "4s", transaction = true)
     public ResponseEntity<Object> buy(@RequestBody Cart cart, Claim claim) throws IOException {
         String result = sell(cart, claim);
@@ -44,7 +44,7 @@ public class Checkout {
 
     @PostMapping("/checkout/routes/transaction-recovers")
     @Idempotent(
-        note = NOTE, // format 7
+        note = NOTE,
         scope = "'shop'", lease = "4s", transaction = true, recovers = true)
     public ResponseEntity<Object> buyOrRecover(@RequestBody Cart cart, Claim claim) throws IOException {
         return buy(cart, claim);
@@ -54,8 +54,7 @@ public class Checkout {
         if (!jdbc.queryForObject("SELECT is_for_sale(?)", Boolean.class, cart.order())) {
             return "sold_out";
         }
-        String key = claim.downstreamKey;
-        key = cart.useReference() ? claim.reference("charge") : key; // format 7
+        String key = claim.reference("charge");
         JsonNode charge = claim.recovered ? findCharges(cart.order(), key).get(0) : null;
         if (charge == null) {
             charge = JSON.readTree(Shop.callProvider("POST", formatPath(cart.order(), key), 201).getInputStream());

@@ -34,9 +34,7 @@ record JobRoutes(Shop shop, Checkout checkout, GuardTemplate guard) {
     @PostMapping("/checkout/jobs/{form}")
     public Map<String, String> deliverCheckout(@PathVariable String form, @RequestHeader("Idempotency-Key") String key,
             @RequestBody Checkout.Cart cart) {
-        RunOptions options = chooseOptions(form)
-            .note(Map.of("order_id", cart.order(), "use_reference", cart.useReference())) // format 7
-            .transaction(true);
+        RunOptions options = chooseOptions(form).note(Map.of("order_id", cart.order())).transaction(true);
         return report(() ->
             guard.run("shop", key, cart.order(), String.class, options, claim -> checkout.sell(cart, claim)));
     }

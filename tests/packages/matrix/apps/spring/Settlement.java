@@ -20,9 +20,8 @@ import org.springframework.web.bind.annotation.RestController;
 record Settlement(Checkout checkout, GuardTemplate guard) {
     @PostMapping("/reconcile")
     public Reconciler.Counts reconcile() throws SQLException {
-        return guard.reconciler().reconcile(Map.of(), doubt -> Checkout.findCharges(doubt.note().get("order_id"),
-            "true".equals(doubt.note().get("use_reference")) ? doubt.reference("charge") : doubt.downstreamKey()),
-            this::settle);
+        return guard.reconciler().reconcile(Map.of(),
+            doubt -> Checkout.findCharges(doubt.note().get("order_id"), doubt.reference("charge")), this::settle);
     }
 
     @PostMapping("/webhook")

@@ -68,12 +68,13 @@ class ClaimPlaceTest {
         DATABASE.jdbc().execute("""
             ALTER DATABASE %s SET synchronous_commit = on;
             CREATE ROLE %s; GRANT ALL ON orders TO %2$s; INSERT INTO orders VALUES (0, 'loaded');
-            CREATE SCHEMA acme; CREATE TABLE claims (key text, pid int);
-            CREATE FUNCTION log_claim() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-                INSERT INTO public.claims VALUES (NEW.key, pg_backend_pid());
+            CREATE SCHEMA acme; CREATE TABLE claims (key text, pid int, synchronous_commit text);
+            CREATE FUNCTION log_claim() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN
+                INSERT INTO public.claims VALUES (NEW.key, pg_backend_pid(), current_setting('synchronous_commit'));
                 RETURN NEW;
             END $$;
-            CREATE TRIGGER log_claim AFTER INSERT ON guard.idempotency_keys FOR EACH ROW EXECUTE FUNCTION log_claim()
+            CREATE CONSTRAINT TRIGGER log_claim AFTER INSERT ON guard.idempotency_keys INITIALLY DEFERRED
+                FOR EACH ROW EXECUTE FUNCTION log_claim()
             """.formatted(DATABASE.name(), GUEST));
     }
 
@@ -112,7 +113,7 @@ class ClaimPlaceTest {
                 checkLostReply(inView);
                 checkUnsuitable(inView, "SET ROLE " + GUEST, "SET LOCAL ROLE NONE");
                 checkUnsuitable(inView, "SET default_transaction_isolation = 'repeatable read'", "");
-                checkUnsuitable(inView, "SET synchronous_commit = off", "");
+                checkUnsuitable(inView, "SET synchronous_commit = local", "");
                 checkReadOnly(inView);
             }
         });
@@ -229,8 +230,19 @@ class ClaimPlaceTest {
     }
 
     @Test
+    void commitsAClaimDurablyInASessionThatDoesNot() {
+        run(prepare(), () -> {
+            jdbc.execute("SET synchronous_commit = off");
+            assertThat(checkOut("/checkout", false)).isEqualTo(HERE);
+            assertThat(jdbc.queryForObject("SHOW synchronous_commit", String.class)).isEqualTo("off");
+            assertThat(DATABASE.count("claims WHERE synchronous_commit = 'off'")).isZero();
+        });
+    }
+
+    @Test
     void keepsTheSchemasOfASessionApart() {
-        String url = relay.formatUrl(DATABASE) + "&options=-c%20synchronous_commit=off"; // The guard's pool has it too.
+        // The guard's pool gets this setting too.
+        String url = relay.formatUrl(DATABASE) + "&options=-c%20synchronous_commit=local";
         run(prepare().withPropertyValues("spring.datasource.url=" + url), () -> {
             assertThat(send("/checkout", "shared", false)).isEqualTo("201");
             jdbc.execute("SET search_path = acme, public");
@@ -320,6 +332,7 @@ class ClaimPlaceTest {
 
     @RestController
     static class Shop {
+        private static final String USER = "remoteUser";
         private static final String NOTE = "{order: #order}";
 
         private final JdbcTemplate jdbc;
@@ -336,25 +349,25 @@ class ClaimPlaceTest {
         }
 
         @PostMapping("/checkout")
-        @Idempotent(transaction = true, recovers = true, note = NOTE)
+        @Idempotent(scope = USER, transaction = true, recovers = true, note = NOTE)
         public ResponseEntity<Void> checkOut(@RequestBody String order, Claim claim) {
             return add(order, claim.recovered);
         }
 
         @PostMapping("/checkout/durable")
-        @Idempotent(transaction = true, recovers = true, note = NOTE, durableClaim = true)
+        @Idempotent(scope = USER, transaction = true, recovers = true, note = NOTE, durableClaim = true)
         public ResponseEntity<Void> checkOutDurably(@RequestBody String order) {
             return add(order, false);
         }
 
         @PostMapping("/checkout/serializable")
-        @Idempotent(transaction = true, recovers = true, note = NOTE, isolation = Isolation.SERIALIZABLE)
+        @Idempotent(scope = USER, transaction = true, recovers = true, note = NOTE, isolation = Isolation.SERIALIZABLE)
         public ResponseEntity<Void> checkOutSerially(@RequestBody String order) {
             return add(order, false);
         }
 
         @PostMapping("/checkout/waiting")
-        @Idempotent(transaction = true, recovers = true, note = NOTE, waitFor = "1s")
+        @Idempotent(scope = USER, transaction = true, recovers = true, note = NOTE, waitFor = "1s")
         public ResponseEntity<Void> checkOutOrWait(@RequestBody String order) {
             return add(order, false);
         }

@@ -186,18 +186,17 @@ abstract class ClaimTest {
         }
     }
 
-    /** After 307 and 308, the client sends the same request again. */
     @Test
-    void rollsBackARedirectThatRepeatsTheRequest() throws Exception {
+    void commitsWithARedirectOfTheHandler() throws Exception {
         for (int status : List.of(307, 308)) {
             use(Layer.FILTER, (sql, claim) -> {
                 sql.run(INSERT);
                 return status;
             });
             assertThat(route.send("redirect" + status, "{}")).isEqualTo(String.valueOf(status));
-            assertThat(DATABASE.count("orders")).isZero();
-            assertThat(DATABASE.count("guard.idempotency_keys WHERE key = 'redirect" + status + "'")).isZero();
+            assertThat(route.send("redirect" + status, "{}")).isEqualTo(status + " replay");
         }
+        assertThat(DATABASE.count("orders")).isEqualTo(2);
     }
 
     @Test

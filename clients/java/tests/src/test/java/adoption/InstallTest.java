@@ -93,7 +93,7 @@ class InstallTest {
     void warnsOfExpiredKeysUntilTheReadmePurgesThem() throws Exception {
         Database database = Database.createWithGuard();
         database.jdbc().execute("SELECT guard.once('old', n::text) FROM generate_series(1, 2100) AS n");
-        database.passTime("100 days");
+        database.passTime("1200 days");
         database.jdbc().execute("SELECT guard.once('new', '1')");
         WebApplicationContextRunner application =
             Application.prepare(OrdersInMemory.class, database.listProperties("spring.datasource"));

@@ -32,7 +32,7 @@ class OptionsTest extends OnPostgres {
         client.expect(path, "k, k", "tea", "201");
         client.expect(path, "k", "tea", "201 replay");
         client.expect(path, "k,k ,k", "tea", "201 replay");
-        client.expect(path, "\"old, old\"", "tea", "201"); // as an earlier release stored it
+        client.expect(path, "\"old, old\"", "tea", "201"); // stores the whole header as a key
         client.expect(path, "old, old", "tea", "201 replay");
         client.expect(path, "k,a", "tea", "201", "201 replay");
         assertThat(jdbc.queryForList("SELECT key FROM guard.idempotency_keys", String.class))

@@ -16,6 +16,8 @@ import org.springframework.web.server.ResponseStatusException;
  */
 @RestController
 class OrdersController {
+    /** This is the default, but the tests with Hibernate's multi-tenancy must name it. */
+    private static final String USER = "remoteUser";
     private static final String TENANT_AND_USER = "{@tenants.current(), remoteUser}";
 
     private final Orders orders;
@@ -29,7 +31,7 @@ class OrdersController {
     record Order(String item, String note) { }
 
     @PostMapping("/orders")
-    @Idempotent(transaction = true)
+    @Idempotent(scope = USER, transaction = true)
     public ResponseEntity<String> create(@RequestBody Order order, Claim claim) {
         orders.add(order.item());
         if (order.item().equals("throw")) {
@@ -42,19 +44,19 @@ class OrdersController {
     }
 
     @PostMapping("/orders/durable")
-    @Idempotent(transaction = true, durableClaim = true)
+    @Idempotent(scope = USER, transaction = true, durableClaim = true)
     public ResponseEntity<String> createDurably(@RequestBody Order order, Claim claim) {
         return create(order, claim);
     }
 
     @PostMapping("/orders/recovering")
-    @Idempotent(transaction = true, recovers = true)
+    @Idempotent(scope = USER, transaction = true, recovers = true)
     public ResponseEntity<String> createOrRecover(@RequestBody Order order, Claim claim) {
         return create(order, claim);
     }
 
     @PostMapping("/charges")
-    @Idempotent
+    @Idempotent(scope = USER)
     public ResponseEntity<String> charge(@RequestBody Order order, Claim claim) {
         return create(order, claim);
     }
@@ -78,44 +80,46 @@ class OrdersController {
     }
 
     @PostMapping("/json/orders")
-    @Idempotent(fingerprint = "json", transaction = true)
+    @Idempotent(scope = USER, fingerprint = "json", transaction = true)
     public ResponseEntity<String> createByMeaning(@RequestBody Order order, Claim claim) {
         return create(order, claim);
     }
 
     @PostMapping("/json/charges")
-    @Idempotent(fingerprint = "json")
+    @Idempotent(scope = USER, fingerprint = "json")
     public ResponseEntity<String> chargeByMeaning(@RequestBody Order order, Claim claim) {
         return create(order, claim);
     }
 
     @PostMapping("/selected")
-    @Idempotent(fingerprint = "#order.item == 'raw' ? null : #order.item == 'object' ? #order : {#order.item, 5}", transaction = true)
+    @Idempotent(scope = USER,
+        fingerprint = "#order.item == 'raw' ? null : #order.item == 'object' ? #order : {#order.item, 5}",
+        transaction = true)
     public ResponseEntity<String> createByItem(@RequestBody Order order, Claim claim) {
         return create(order, claim);
     }
 
     @PostMapping("/numbered")
-    @Idempotent(key = "#order.note", transaction = true)
+    @Idempotent(scope = USER, key = "#order.note", transaction = true)
     public ResponseEntity<String> createByNumber(@RequestBody Order order, Claim claim) {
         return create(order, claim);
     }
 
     @PostMapping("/optional")
-    @Idempotent(optional = true)
+    @Idempotent(scope = USER, optional = true)
     public void addWithoutClaim(@RequestBody Order order) {
         orders.add(order.item());
     }
 
     @PostMapping("/events")
-    @Idempotent(transaction = true)
+    @Idempotent(scope = USER, transaction = true)
     public boolean receive(Claim claim) {
         guard.hold(claim);
         return guard.once("events", "1");
     }
 
     @PostMapping("/cookies")
-    @Idempotent(store = "Set-Cookie")
+    @Idempotent(scope = USER, store = "Set-Cookie")
     public ResponseEntity<Void> setCookies() {
         return ResponseEntity.ok().header("Set-Cookie", "a=1; Expires=Wed, 21 Oct 2037 07:28:00 GMT", "b=2; Path=/; Expires=Thu, 22 Oct 2037 07:28:00 GMT")
             .header("Content-Disposition", "attachment; filename=\"a,b.txt\"").build();

@@ -3,7 +3,6 @@ package adoption;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.List;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.test.context.transaction.AfterTransaction;
@@ -21,13 +20,6 @@ class RollbackTest extends OnPostgres {
         client.expect(path, "rolled-back-3", "fixture", "201", "201 replay");
         client.expect(path, "rolled-back-3", "other", "422 key_reused");
         assertThat(List.of(countOrders("fixture"), countOrders("decline"), countOrders("throw"))).containsExactly(2, 0, 0);
-    }
-
-    @Test
-    void doesNotWarnOfTheTransactionOfTheTest() throws Exception {
-        Logs.take();
-        client.expect("/json/charges", "in-a-test", "fixture", "201");
-        assertThat(Logs.take()).doesNotContain("commits after the response is stored");
     }
 
     @AfterTransaction

@@ -65,6 +65,12 @@ class TenantsTest {
     }
 
     @Test
+    void needsAScopeWithHibernate() {
+        prepareHibernate(createSchemas(), null).withUserConfiguration(Scripted.class).run(context ->
+            assertThat(context).getFailure().hasMessageContainingAll("adoption.Scripted#", "set scope = "));
+    }
+
+    @Test
     void refusesAnotherDatabaseBehindHibernate() {
         Database database = createSchemas();
         Database other = createSchemas();

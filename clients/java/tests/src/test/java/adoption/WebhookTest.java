@@ -22,7 +22,7 @@ class WebhookTest {
         void send(String status, PrivateKey key) throws GeneralSecurityException;
     }
 
-    /** The key of the order "earlier" has the TTL of 30 days that a receiver may have used before. */
+    /** The key of the order "earlier" was stored with a TTL of only 30 days. */
     @Test
     void creditsNothingForTradeFinishedAfter400Days() throws Exception {
         Manual.compile("AlipayPayments", Manual.readBlock("docs/jobs.md", "class AlipayPayments"));

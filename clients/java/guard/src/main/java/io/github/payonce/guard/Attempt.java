@@ -29,7 +29,7 @@ abstract class Attempt {
     /** A response as it is stored. body is null if it is too large to store. If result is null, the HTTP status decides what happens to the key. */
     record Ending(int status, String headers, byte[] body, Result result) {
         boolean mayCommit() {
-            return result == null ? status < 400 && status != 307 && status != 308 : result == Result.SUCCESS;
+            return result == null ? status < 400 : result == Result.SUCCESS;
         }
 
         String formatResult() {

@@ -22,20 +22,11 @@ final class BufferedResponse extends HttpServletResponseWrapper {
 
     private final ByteArrayOutputStream body = new ByteArrayOutputStream();
     private PrintWriter writer;
-    private long length = -1;
     /** The message of sendError, or null if it was not called. */
     private String error;
 
     BufferedResponse(HttpServletResponse response) {
         super(response);
-    }
-
-    /**
-     * Returns whether the body has reached the declared Content-Length. A closed stream is no sign of a complete body, because try-with-resources
-     * also closes it after an exception.
-     */
-    boolean isComplete() {
-        return length == body().length;
     }
 
     byte[] body() {
@@ -51,10 +42,11 @@ final class BufferedResponse extends HttpServletResponseWrapper {
     }
 
     void send() throws IOException {
-        if (error == null) {
-            getResponse().getOutputStream().write(body());
-        } else {
-            Responses.sendError((HttpServletResponse) getResponse(), getStatus(), body());
+        byte[] bytes = body();
+        if (error != null) {
+            Responses.sendError((HttpServletResponse) getResponse(), getStatus(), bytes);
+        } else if (bytes.length > 0) {
+            getResponse().getOutputStream().write(bytes);
         }
     }
 
@@ -84,17 +76,15 @@ final class BufferedResponse extends HttpServletResponseWrapper {
         return stored;
     }
 
+    // The handler's Content-Length is dropped, because it would be wrong if an error response replaced the body. The container calculates it instead.
     @Override
     public void setContentLength(int bytes) {
-        length = bytes;
     }
 
     @Override
     public void setContentLengthLong(long bytes) {
-        length = bytes;
     }
 
-    // The handler's Content-Length is dropped, because it would be wrong if an error response replaced the body. The container calculates it instead.
     @Override
     public void setHeader(String name, String value) {
         if (!LENGTH.equalsIgnoreCase(name)) {
@@ -184,6 +174,7 @@ final class BufferedResponse extends HttpServletResponseWrapper {
     @Override
     public void sendError(int status, String message) {
         super.setStatus(status);
+        setContentType(null); // Spring Boot cannot render its error page under the type of the replaced body.
         error = Objects.toString(message, "");
     }
 

@@ -9,12 +9,13 @@ import java.sql.SQLException;
  */
 final class ClaimShortcut {
     /**
-     * PostgreSQL evaluates this before it calls the claim's function, and returns no row if it is false. A session that
-     * has weakened synchronous_commit could lose the claim in a crash. The view pg_settings is slow, so it comes last.
+     * PostgreSQL evaluates this before it calls the claim's function, and returns no row if it is false. That function
+     * raises synchronous_commit from off to on, but a session that has chosen a level in between could lose the claim
+     * in a failover. The view pg_settings is slow, so it comes last.
      */
     private static final String IF_SUITABLE = " WHERE pg_catalog.current_setting('transaction_read_only') = 'off'"
         + " AND pg_catalog.current_setting('default_transaction_isolation') = 'read committed'"
-        + " AND CASE WHEN pg_catalog.current_setting('synchronous_commit') IN ('on', 'remote_apply') THEN true"
+        + " AND CASE WHEN pg_catalog.current_setting('synchronous_commit') IN ('off', 'on', 'remote_apply') THEN true"
         + " ELSE (SELECT setting = reset_val FROM pg_catalog.pg_settings WHERE name = 'synchronous_commit') END";
     private static final String CLAIM = DatabaseAttempt.SELECT_CLAIM + IF_SUITABLE + "; COMMIT";
     private static final String CLAIM_AND_SEAL = CLAIM + "; BEGIN; " + Contract.SEAL;

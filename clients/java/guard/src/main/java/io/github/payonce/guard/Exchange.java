@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.sql.SQLException;
 import java.util.Collections;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -30,7 +29,10 @@ public final class Exchange {
     private final HttpServletRequest request;
     private final HttpServletResponse response;
     private final BufferedResponse buffered;
-    private final Map<String, List<String>> outerHeaders = new HashMap<>();
+    /** The headers that filters had set before the handler ran. */
+    private Map<String, List<String>> outerHeaders;
+    /** Where a success is stored later. If it is null, this class stores the success itself. */
+    private ResponseGate gate;
     private Waiting waiting = Waiting.NEVER;
     private Supplier<?> note;
     private RequestContent content;
@@ -39,6 +41,7 @@ public final class Exchange {
     private Row substitute;
     private boolean threw;
     private boolean htmlRefusals = true;
+    private boolean hasRouter;
 
     public Exchange(Route route, HttpServletRequest request, HttpServletResponse response) {
         this.route = route;
@@ -78,6 +81,11 @@ public final class Exchange {
         htmlRefusals = allowed;
     }
 
+    /** Declares that the guarded code may include a router, whose slash redirect must leave the key free. */
+    void expectRouter() {
+        hasRouter = true;
+    }
+
     /** Makes {@link #open} store a note with the key. Null means that the route has no note. */
     public void attachNote(Supplier<?> source) {
         note = source;
@@ -85,7 +93,7 @@ public final class Exchange {
 
     /**
      * Claims the key, and returns whether the handler may run. If keySource is null, the key comes from the Idempotency-Key header. If transaction is
-     * null, the response is stored separately from the handler's rows.
+     * null, a success is stored when it reaches {@link StoreResponses}.
      */
     public boolean open(Guard guard, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
         List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
@@ -115,6 +123,7 @@ public final class Exchange {
         } catch (SQLException e) {
             return skipHandler(guard.reportFailure(e));
         }
+        gate = transaction == null && key != null ? ResponseGate.find(request) : null;
         return start(guard, transaction, identify(scope, key, fingerprint));
     }
 
@@ -148,7 +157,7 @@ public final class Exchange {
             return skipHandler(attempt.opened);
         }
         running = attempt;
-        response.getHeaderNames().forEach(name -> outerHeaders.put(name, List.copyOf(response.getHeaders(name))));
+        outerHeaders = Responses.copyHeaders(response);
         request.setAttribute(Claim.class.getName(), attempt.claim);
         return true;
     }
@@ -167,23 +176,44 @@ public final class Exchange {
     /** Records and sends the handler's response. If the guard has a replay or an error to send, it sends that instead. */
     public void respond() throws IOException {
         if (running != null) {
-            Row row = close();
-            if (!SENT_AS_IS.contains(row.outcome())) {
-                replaceResponse(row);
-            }
+            end(describeEnding());
         }
         if (substitute == null) {
             buffered.send();
-        } else if (substitute.outcome().equals("replay")) {
-            Responses.sendReplay(request, response, substitute);
         } else {
-            if (substitute.outcome().equals("other_schema")) {
-                Guard.LOG.severe(Contract.OTHER_SCHEMA_MESSAGE);
-            }
-            boolean hidesDoubt = substitute.outcome().equals("mismatch") && substitute.is("in_doubt");
-            String problem = hidesDoubt ? "mismatch_in_doubt" : substitute.outcome();
-            Responses.sendProblem(request, response, problem, htmlRefusals);
+            sendOutcome(response, substitute);
         }
+    }
+
+    private void end(Attempt.Ending ending) {
+        if (gate != null && ending.mayCommit()) {
+            gate.hold(new HeldSuccess(this, running, ending));
+            running = null;
+            return;
+        }
+        Attempt attempt = running;
+        running = null;
+        Row row = attempt.close(ending);
+        if (!SENT_AS_IS.contains(row.outcome())) {
+            replaceResponse(row);
+        }
+    }
+
+    /** Sends a replay or one of the guard's errors. */
+    void sendOutcome(HttpServletResponse target, Row row) throws IOException {
+        if (row.outcome().equals("replay")) {
+            Responses.sendReplay(request, target, row);
+            return;
+        }
+        if (row.outcome().equals("other_schema")) {
+            Guard.LOG.severe(Contract.OTHER_SCHEMA_MESSAGE);
+        }
+        boolean hidesDoubt = row.outcome().equals("mismatch") && row.is("in_doubt");
+        Responses.sendProblem(request, target, hidesDoubt ? "mismatch_in_doubt" : row.outcome(), htmlRefusals);
+    }
+
+    Map<String, List<String>> outerHeaders() {
+        return outerHeaders;
     }
 
     /**
@@ -212,27 +242,31 @@ public final class Exchange {
 
     private void replaceResponse(Row instead) {
         substitute = instead;
-        response.reset();
-        outerHeaders.forEach((name, values) -> values.forEach(value -> response.addHeader(name, value)));
+        Responses.reset(response, outerHeaders);
     }
 
-    boolean isResponseComplete() {
-        return buffered.isComplete();
-    }
-
-    private Row close() {
+    private Attempt.Ending describeEnding() {
         byte[] body = buffered.body();
         int status = buffered.getStatus();
         Result result = running.claim.declared == null ? classify(status, body) : running.claim.declared;
+        if (result == null && (status == 307 || status == 308)) {
+            // The guard's SQL would release the key for these statuses, although the handler has run.
+            result = hasRouter && isSlashRedirect() ? Result.NO_EFFECT : Result.SUCCESS;
+        }
         String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
         Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
         if (threw && ending.mayCommit()) {
             Guard.LOG.warning("a handler threw, but its response looks like a success; the guard treats it as a 500, and rolls back its transaction");
-            ending = new Attempt.Ending(500, headers, ending.body(), null);
+            return new Attempt.Ending(500, headers, ending.body(), null);
         }
-        Attempt attempt = running;
-        running = null;
-        return attempt.close(ending);
+        return ending;
+    }
+
+    /** Returns whether the response redirects to the request's own path, with a final slash added or removed. */
+    private boolean isSlashRedirect() {
+        String path = request.getRequestURI();
+        String target = String.valueOf(buffered.getHeader("Location")).replaceAll("^https?://[^/]*|\\?.*", "");
+        return target.equals(path + "/") || path.equals(target + "/");
     }
 
     private Result classify(int status, byte[] body) {

@@ -18,6 +18,8 @@ import javax.sql.DataSource;
 public final class Guard {
     /** The default timeout for connecting and claiming a key. */
     public static final Duration CLAIM_TIMEOUT = Duration.ofSeconds(2);
+    /** How long the keys of once and run last by default. That is longer than any provider redelivers an event. */
+    public static final Duration EVENT_TTL = Duration.ofDays(1095);
     static final long CLOSE_TIMEOUT_MS = 10_000;
     /**
      * The logger is named after the class IdempotencyGuard. The name is built as text, because a worker without the servlet API cannot load that

@@ -5,10 +5,14 @@ import java.sql.SQLException;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import javax.sql.DataSource;
 
-/** For an application's tests and development profile: a stand-in for the guard, and a reset of its keys. Production code must not call this class. */
+/** For an application's tests: a stand-in for the guard, and a reset of its keys. */
 public final class GuardTesting {
+    /** A test library on the class path would prove nothing, because some libraries bring JUnit into production. */
+    private static final Pattern TEST_RUNNER =
+        Pattern.compile("(org\\.(junit|testng|scalatest|springframework\\.test)|io\\.(cucumber|kotest))\\.");
     private static final Set<StandIn> ACTIVE = ConcurrentHashMap.newKeySet();
 
     private GuardTesting() {
@@ -18,11 +22,22 @@ public final class GuardTesting {
      * Replaces the guard in this process with a fake, the stand-in, until the returned StandIn is closed. Nothing is de-duplicated: every guarded
      * handler and job runs with a fake claim, even without a key, and {@code once} always returns true. A route's transaction still commits if the
      * handler succeeds, and rolls back otherwise.
+     *
+     * @throws IllegalStateException unless a test framework is running the calling thread
      */
     public static StandIn startStandIn() {
+        if (!isCalledByTest()) {
+            throw new IllegalStateException("the stand-in de-duplicates nothing, so only a test's own thread may start "
+                + "it; for development, use PostgreSQL with payonce.initialize-schema=true");
+        }
         StandIn standIn = new StandIn();
         ACTIVE.add(standIn);
         return standIn;
+    }
+
+    static boolean isCalledByTest() {
+        return StackWalker.getInstance()
+            .walk(frames -> frames.anyMatch(frame -> TEST_RUNNER.matcher(frame.getClassName()).lookingAt()));
     }
 
     public static boolean isStandInActive() {

@@ -17,7 +17,6 @@ import java.util.Objects;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
-import java.util.logging.Level;
 import javax.sql.DataSource;
 
 /**
@@ -25,6 +24,7 @@ import javax.sql.DataSource;
  *
  * <pre>context.addFilter("idempotency", IdempotencyGuard.scoped(pool, HttpServletRequest::getRemoteUser))</pre>
  *
+ * Without {@link #transaction}, the application also needs the filter {@link StoreResponses}.
  * Reserve the pool for the guard. Manual: https://github.com/payonce/payonce/blob/main/clients/java/README.md
  */
 public class IdempotencyGuard implements Filter {
@@ -94,6 +94,11 @@ public class IdempotencyGuard implements Filter {
         return new IdempotencyGuard(pool, scope);
     }
 
+    /** Returns true the first time a key is seen within three years. It protects only writes in {@code tx}. */
+    public boolean once(Connection tx, String owner, String id) throws SQLException {
+        return once(tx, owner, id, Guard.EVENT_TTL);
+    }
+
     /**
      * Returns true the first time a key is seen, and remembers the key for the duration {@code keep}. It protects only writes in the transaction
      * {@code tx}. For other work, use {@link Jobs#run}.
@@ -126,10 +131,11 @@ public class IdempotencyGuard implements Filter {
         Exchange exchange = new Exchange(route, request, (HttpServletResponse) out);
         exchange.allowWaiting(new Waiting(waitFor, waiters, maxWaiters));
         exchange.allowHtmlRefusals(htmlRefusals);
+        exchange.expectRouter();
         exchange.attachNote(note == null ? null : () -> note.apply(exchange.request()));
         try {
             if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {
-                runServlet(exchange, chain);
+                chain.doFilter(exchange.request(), exchange.response());
             }
             exchange.respond();
         } catch (Throwable e) {
@@ -142,16 +148,5 @@ public class IdempotencyGuard implements Filter {
     private boolean open(Exchange exchange, Guard guard, String owner) {
         return exchange.open(guard, owner, key == null ? null : () -> key.apply(exchange.request()), fingerprint,
             transaction == null ? null : new JdbcTransaction(transaction, warnedOfUnused));
-    }
-
-    private void runServlet(Exchange exchange, FilterChain chain) throws IOException, ServletException {
-        try {
-            chain.doFilter(exchange.request(), exchange.response());
-        } catch (IOException | ServletException | RuntimeException e) {
-            if (transaction != null || !exchange.isResponseComplete()) {
-                throw e;
-            }
-            Guard.LOG.log(Level.SEVERE, "a servlet failed after its response", e);
-        }
     }
 }

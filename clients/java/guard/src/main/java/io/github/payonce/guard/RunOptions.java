@@ -11,14 +11,14 @@ public final class RunOptions {
     private boolean transaction;
     private boolean durableClaim;
     private Duration lease = Duration.ofMinutes(1);
-    private Duration ttl = Duration.ofDays(30);
+    private Duration ttl = Guard.EVENT_TTL;
     private int limit = 1 << 20;
     private Duration waitFor = Duration.ZERO;
 
     private RunOptions() {
     }
 
-    /** Returns the default options: a lease of 60 seconds, a TTL of 30 days and a result limit of 1 MiB. All other options are off. */
+    /** Returns the default options: a lease of 60 seconds, a TTL of three years and a result limit of 1 MiB. All other options are off. */
     public static RunOptions defaults() {
         return new RunOptions();
     }

@@ -26,8 +26,6 @@ import org.springframework.util.function.SingletonSupplier;
 
 /** Runs jobs once per key, and calls the guard inside the current Spring transaction. It works with JdbcTemplate, MyBatis and JPA. */
 public class GuardTemplate implements DisposableBean {
-    private static final Duration DEFAULT_TTL = Duration.ofDays(30);
-
     /** Null if the application has no DataSource. Only the fake guard of {@link GuardTesting#startStandIn} works then. */
     private final DataSource dataSource;
     private final PayonceProperties properties;
@@ -75,11 +73,11 @@ public class GuardTemplate implements DisposableBean {
     }
 
     /**
-     * Returns true the first time a key is seen within 30 days. The key commits or rolls back with the current transaction, so it protects only that
+     * Returns true the first time a key is seen within three years. The key commits or rolls back with the current transaction, so it protects only that
      * transaction's writes. For other work, such as a call to a provider, use {@link #run}.
      */
     public boolean once(String scope, String key) {
-        return once(scope, key, DEFAULT_TTL);
+        return once(scope, key, Guard.EVENT_TTL);
     }
 
     /** Returns true the first time a key is seen within ttl. It covers only writes in the current transaction. */

@@ -32,6 +32,8 @@ import org.springframework.web.method.HandlerMethod;
 
 /** The {@link Idempotent} annotation of one handler, resolved and validated at startup. */
 final class GuardedRoute {
+    private static final String USER = "remoteUser";
+
     private final ApplicationContext context;
     private final GuardTemplate template;
     private final Tenants tenants;
@@ -56,7 +58,10 @@ final class GuardedRoute {
         Idempotent annotation = Objects.requireNonNull(handler.getMethodAnnotation(Idempotent.class));
         String[] names = new DefaultParameterNameDiscoverer().getParameterNames(handler.getMethod());
         parameters = names == null ? List.of() : List.of(names);
-        scope = parseExpression(annotation.scope());
+        Assert.state(!annotation.scope().isEmpty() || !tenants.areInHibernate(), "with Hibernate's multi-tenancy, "
+            + "users of two tenants could get each other's responses; set scope = \"{@tenants.current(), remoteUser}\""
+            + ", or scope = \"remoteUser\" if user names are unique across tenants");
+        scope = parseExpression(annotation.scope().isEmpty() ? USER : annotation.scope());
         key = annotation.key().isEmpty() ? null : parseExpression(annotation.key());
         note = annotation.note().isEmpty() ? null : parseExpression(annotation.note());
         fingerprint = parseFingerprint(annotation.fingerprint());
@@ -67,7 +72,7 @@ final class GuardedRoute {
         Assert.state(options.lease().toMillis() > 0, "the lease is not positive");
         waitFor = parseDuration(annotation.waitFor());
         setup = new WorkSetup(template, name, annotation.transaction(), annotation.isolation());
-        if (annotation.scope().equals("remoteUser")) {
+        if (scope.getExpressionString().equals(USER)) {
             warnOfSharedScope(); // For other expressions, findScope warns, because only a request shows how many parts they have.
         }
     }

@@ -20,9 +20,10 @@ import org.springframework.transaction.annotation.Isolation;
 public @interface Idempotent {
     /**
      * An expression for the caller's stable ID, or for a list of parts, such as <code>{&#64;tenants.current(), remoteUser}</code>.
-     * Callers who share a scope can get each other's responses.
+     * Callers who share a scope can get each other's responses. The default is remoteUser, the user's name. With
+     * Hibernate's multi-tenancy there is no default, because two tenants can have users of the same name.
      */
-    String scope() default "remoteUser";
+    String scope() default "";
 
     /** An expression for the key, instead of the Idempotency-Key header. */
     String key() default "";

@@ -1,5 +1,6 @@
 package io.github.payonce.spring;
 
+import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.Exchange;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
@@ -10,6 +11,8 @@ import java.util.Map;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.core.Ordered;
+import org.springframework.transaction.support.TransactionSynchronization;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.web.context.request.RequestAttributes;
 import org.springframework.web.context.request.RequestContextHolder;
 import org.springframework.web.context.request.ServletRequestAttributes;
@@ -78,7 +81,6 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
     @Override
     public ModelAndView handle(HttpServletRequest request, HttpServletResponse response, Object handler) throws Exception {
         GuardedRoute route = routes.get(((HandlerMethod) handler).getMethod());
-        route.setup().warnOfOuterTransaction();
         Exchange exchange = new Exchange(route.options(), request, response);
         exchange.allowWaiting(route.allowWaiting());
         exchange.allowHtmlRefusals(template.allowsHtmlRefusals());
@@ -86,6 +88,7 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
             ModelAndView errorView = exchange.readBody() ? runHandler(route, exchange, request, handler) : null;
             if (errorView == null) {
                 exchange.respond();
+                abandonOnRollback(request);
             }
             return errorView;
         } catch (Throwable e) {
@@ -132,6 +135,25 @@ final class IdempotentHandlerAdapter implements HandlerAdapter, IdempotentPostPr
         } finally {
             request.removeAttribute(GuardedCall.ATTRIBUTE);
             RequestContextHolder.setRequestAttributes(outer);
+        }
+    }
+
+    /**
+     * Ties a success that is not stored yet to the transaction of a filter or an interceptor. The response may not show
+     * a failed commit, because Spring only logs an exception from an interceptor's afterCompletion.
+     */
+    private static void abandonOnRollback(HttpServletRequest request) {
+        if (TransactionSynchronizationManager.isActualTransactionActive()
+                && !TransactionSynchronizationManager.isCurrentTransactionReadOnly()
+                && request.getAttribute(Claim.class.getName()) instanceof Claim claim) {
+            TransactionSynchronizationManager.registerSynchronization(new TransactionSynchronization() {
+                @Override
+                public void afterCompletion(int status) {
+                    if (status != STATUS_COMMITTED) {
+                        claim.abandon();
+                    }
+                }
+            });
         }
     }
 

@@ -52,6 +52,11 @@ public class PayonceAutoConfiguration {
         }
 
         @Bean
+        StoreRegistration payonceStoreResponses() {
+            return new StoreRegistration();
+        }
+
+        @Bean
         WebMvcConfigurer payonceClaimParameter() {
             return new ClaimParameter();
         }

@@ -106,7 +106,8 @@ final class RouteChecks {
             .flatMap(element -> TRANSACTIONAL.stream().map(MergedAnnotations.from(element, MergedAnnotations.SearchStrategy.TYPE_HIERARCHY)::get))
             .filter(MergedAnnotation::isPresent).findFirst().ifPresent(own -> {
                 require(handler.getMethodAnnotation(Idempotent.class).transaction(), handler,
-                    "its @Transactional would commit before the response is stored; use @Idempotent(transaction = true), or move it to a service");
+                    "its @Transactional would commit before the response is stored; move it to a service, "
+                    + "or use @Idempotent(transaction = true) if the method calls no provider");
                 for (Method setting : own.getType().getDeclaredMethods()) {
                     require(setting.getName().startsWith("rollback") || own.hasDefaultValue(setting.getName()), handler,
                         "its @Transactional sets " + setting.getName() + ", which the guard would ignore; give the method a plain @Transactional");

@@ -49,7 +49,8 @@ final class SpringJobs extends Jobs {
         if (!options.hasTransaction() && TransactionSynchronizationManager.isActualTransactionActive()
                 && (SpringTransaction.findCurrent() != null || !NestedTestTransaction.isInTest(template.dataSource()))) {
             throw new IllegalTransactionStateException("run was called inside a transaction, whose rollback would lose the job's rows but not its result; "
-                + "give the job the option transaction, or call it outside, as with @Transactional(propagation = NOT_SUPPORTED)");
+                + "call it outside, as with @Transactional(propagation = NOT_SUPPORTED), "
+                + "or give the job the option transaction, and recovers if it calls a provider");
         }
         DataSource pool = GuardTesting.isStandInActive() ? null : setup.findPool();
         return new Setup(setup.newGuard(pool), setup.newTransaction(pool), setup.needsDurableClaim(true), template.waiters().allowJob(options.waitTime()));

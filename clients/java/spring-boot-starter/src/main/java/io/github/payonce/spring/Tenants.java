@@ -24,10 +24,16 @@ final class Tenants {
 
     /** The evidence that the application has tenants, such as "a routing DataSource", for use in a warning. Null if there is none. */
     private final String sign;
+    private final boolean areInHibernate;
     private final Set<List<String>> matched = ConcurrentHashMap.newKeySet();
 
     Tenants(ApplicationContext context, ClaimPools pools) {
-        sign = usesHibernateTenants(context) ? "Hibernate's multi-tenancy" : pools.isRouting() ? "a routing DataSource" : null;
+        areInHibernate = usesHibernateTenants(context);
+        sign = areInHibernate ? "Hibernate's multi-tenancy" : pools.isRouting() ? "a routing DataSource" : null;
+    }
+
+    boolean areInHibernate() {
+        return areInHibernate;
     }
 
     String sign() {

@@ -13,7 +13,6 @@ import org.springframework.beans.BeanWrapperImpl;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.annotation.Isolation;
 import org.springframework.transaction.support.DefaultTransactionDefinition;
-import org.springframework.transaction.support.TransactionSynchronizationManager;
 import org.springframework.util.Assert;
 
 /** Chooses the connection pool and creates the Spring transaction for each call of a route or a job. */
@@ -113,17 +112,6 @@ final class WorkSetup {
                 }
             }
         };
-    }
-
-    /** Call this before a route's handler. A read-only transaction loses no writes, and a test's never commits. */
-    void warnOfOuterTransaction() {
-        if (!hasTransaction() && TransactionSynchronizationManager.isActualTransactionActive()
-                && !TransactionSynchronizationManager.isCurrentTransactionReadOnly()
-                && !NestedTestTransaction.isInTest(dataSource)) {
-            warnOnce("a filter or interceptor has begun a transaction that commits after the response is stored; "
-                + "if that commit fails, a retry gets a success without its rows; "
-                + "set transaction = true, or commit before the method returns");
-        }
     }
 
     private void warnOnce(String message) {
