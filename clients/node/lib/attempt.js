@@ -14,6 +14,14 @@
  * @typedef {[status: number, headers: string, body: Buffer | null, result: Ending['result']]} Stored An Ending as SQL arguments.
  */
 /**
+ * How a response came about.
+ * @typedef {object} Origin
+ * @property {boolean} raised It comes from an error handler.
+ * @property {boolean} [isRouted] It comes from a route, and not from the router itself.
+ * @property {boolean} [wasReplaced] It comes from middleware, in place of the handler's success.
+ * @property {() => Promise<boolean>} [passOut] Sends a success through middleware, and tells whether it is still one.
+ */
+/**
  * Runs a statement outside the handler's transaction. The timeout defaults to the claim timeout.
  * @typedef {{ call: (call: Step, timeout?: number, onSend?: import('./connection').OnSend) => Promise<Row> }} Caller
  */
@@ -50,14 +58,19 @@ const LEASES = 10 // a handler may run for this many lease lengths
 const RESULTS = ['success', 'failure', 'no_effect', 'unknown']
 const UNUSED = "a handler succeeded without using the route's transaction; if it wrote rows elsewhere, they did not commit with its response"
 const FAILED_ELSEWHERE = "a handler failed without using the guard's transaction. It may have written elsewhere"
+const REPLACED = "middleware failed or replaced a handler's success (if that is intended, see storeResponses)"
 const NO_TRANSACTION = { query () { throw new Error('claim.tx needs the route option transaction') } }
 
 /** @type {(name: string) => string[]} */
 const addLowerCase = (name) => [name, name.toLowerCase()]
 const STORED_HEADERS = contract.stored_headers.map(addLowerCase)
 
-/** @type {(status: number) => boolean} */
-const isSuccessStatus = (status) => status < 400 && status !== 307 && status !== 308
+/** The guard's SQL releases the key after these redirects, unless it is told that they are a success. */
+const REPEATING_REDIRECTS = [307, 308]
+
+/** @type {(ending: Pick<Ending, 'status' | 'result'>) => boolean} */
+const isSuccess = ({ status, result }) =>
+  result === 'by_status' ? status < 400 && !REPEATING_REDIRECTS.includes(status) : result === 'success'
 
 /** @param {unknown} error */
 function explainRefusal (error) {
@@ -90,6 +103,8 @@ class Attempt {
   /** @type {unknown} Why the handler's transaction failed. */
   #failure
   #lost = false
+  /** The handler succeeded, but its success did not leave the application. */
+  #replaced = false
   /** The application ended the request while the handler was waiting for a full pool. */
   #cutShort = false
   /** @type {NodeJS.Timeout | undefined} */
@@ -232,27 +247,32 @@ class Attempt {
 
   /**
    * Records the handler's response. Returns what to send instead, if anything.
-   * @param {Reply | null} response @param {boolean} raised The response comes from an error handler.
+   * @param {Reply | null} response @param {Origin} origin
    * @returns {Promise<Row | null>}
    */
-  async finish (response, raised) {
+  async finish (response, origin) {
     this.#finishing = true
-    // Renewals go on while a transaction ends, which may mean waiting for a statement or a connection.
-    if (!this.transaction) clearInterval(this.#timer)
     try {
-      return await this.#record(response, raised)
+      const ending = await this.#judge(response, origin)
+      if (this.#claim && !this.transaction) {
+        if (origin.wasReplaced) this.#replaced = !this.#declared
+        else if (isSuccess(ending) && origin.passOut) this.#replaced = !await origin.passOut()
+        if (this.#replaced || this.#declared === 'unknown') ending.result = 'unknown'
+      }
+      // Renewals go on while a transaction ends, which may mean waiting for a statement or a connection.
+      if (!this.transaction) clearInterval(this.#timer)
+      return await this.#record(ending)
     } finally {
       clearInterval(this.#timer)
       this.#allowClose()
     }
   }
 
-  /** @param {Reply | null} response @param {boolean} raised @returns {Promise<Row | null>} */
-  async #record (response, raised) {
+  /** @param {Ending} ending @returns {Promise<Row | null>} */
+  async #record (ending) {
     if (this.#extending) await this.#extending
-    const ending = await this.#judge(response, raised)
     const { transaction } = this
-    const succeeded = ending.result === 'by_status' ? isSuccessStatus(ending.status) : ending.result === 'success'
+    const succeeded = isSuccess(ending)
     const stored = this.#describe(ending)
     // Normally #endTransaction stores the response too. If there is no transaction, or #endTransaction returns null (for example, because
     // COMMIT reported an error), #store stores the response separately. That is safe even if the COMMIT did succeed. #store then finds the
@@ -274,16 +294,17 @@ class Attempt {
     if (!this.#claim) return
     const { downstreamKey, firstAttemptAt } = this.#claim
     const log = (/** @type {string} */ reason) => logDoubt({ ...this.#name, downstreamKey, firstAttemptAt }, reason)
-    if (outcome === 'abandoned') log(this.transaction?.used === false ? FAILED_ELSEWHERE : 'an attempt did not finish')
+    const unfinished = this.transaction?.used === false ? FAILED_ELSEWHERE : 'an attempt did not finish'
+    if (outcome === 'abandoned') log(this.#replaced ? REPLACED : unfinished)
     if (outcome === 'unconfirmed') log("the database did not confirm an attempt's result")
     if (outcome === 'failed' && (this.#settings.recovers || this.#identity?.note)) log('an attempt did not commit')
   }
 
   /**
-   * @param {Reply | null} response @param {boolean} raised
+   * @param {Reply | null} response @param {Origin} origin
    * @returns {Promise<Ending>}
    */
-  async #judge (response, raised) {
+  async #judge (response, { raised, isRouted }) {
     /** @type {Record<string, string>} */
     const headers = Object.create(null)
     for (const [name, value] of response?.headers ?? []) headers[name.toLowerCase()] = Array.isArray(value) ? value.join(', ') : String(value)
@@ -298,8 +319,9 @@ class Attempt {
       console.error('payonce: classify failed, so the result is unknown:', error instanceof SyntaxError ? error.name : String(error))
       result = 'unknown'
     }
+    if (!result && isRouted && REPEATING_REDIRECTS.includes(status)) result = 'success'
     // If the handler threw, the request has failed, even if an error handler responded with 200 or a redirect.
-    if (raised && (result ? result === 'success' : isSuccessStatus(status))) {
+    if (raised && isSuccess({ status, result: result ?? 'by_status' })) {
       console.warn('payonce: a handler threw, but its response looks like a success; the guard treats it as a 500, and rolls back its transaction')
       return { status: 500, headers, body, result: 'by_status' }
     }

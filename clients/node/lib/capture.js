@@ -1,10 +1,14 @@
 'use strict'
-// Buffers a handler's response until the guard has stored it. To the handler, the response appears to have been sent.
+// Buffers a response until the guard has stored it. To its sender, the response appears to have been sent.
 /** @import { Response } from 'express' */
+/** @import { Outlet } from './exit' */
 /** @typedef {{ status: number, message: string, headers: Map<string, string | number | string[]> }} Head */
 /** @typedef {Head & { body: Buffer }} Captured */
 
 const { keepOpen } = require('./socket')
+
+/** How many milliseconds middleware such as compression gets to end a response whose socket is to be closed. */
+const GRACE = 10000
 
 /** @type {(res: Response & { getRawHeaderNames?: () => string[] }) => Head} */
 function readHead (res) {
@@ -28,8 +32,8 @@ function applyHeaders (res, headers) {
 class Capture {
   #res
   #onEnd
+  #outlet
   #original
-  #initialHead
   /** @type {Head | undefined} */
   #head
   /** @type {Buffer[]} */
@@ -39,32 +43,38 @@ class Capture {
   /** @type {(response: Captured | null) => void} */
   #resolve = () => {}
 
-  /** @param {Response} res @param {() => void} onEnd Called synchronously when the response is complete. */
-  constructor (res, onEnd) {
-    const { write, end, writeHead, flushHeaders, destroy } = res
+  /**
+   * @param {Response} res @param {() => void} onEnd Called synchronously when the response is complete.
+   * @param {Outlet} outlet Where to hold the response. By default, it is held before any middleware gets it.
+   */
+  constructor (res, onEnd, outlet = res) {
+    const [{ write, end, writeHead }, { flushHeaders, destroy }] = [outlet, res]
     this.#res = res
     this.#onEnd = onEnd
+    this.#outlet = outlet
     this.#original = { write, end, writeHead, flushHeaders, destroy }
-    this.#initialHead = readHead(res)
-    /** @type {Promise<Captured | null>} Resolves to null if the handler aborted its response. */
+    this.initialHead = readHead(res)
+    /** @type {Promise<Captured | null>} Resolves to null if the sender aborted the response. */
     this.response = new Promise((resolve) => { this.#resolve = resolve })
     this.releaseSocket = keepOpen(res.req.socket, (error) => {
       // Express destroys the socket when a handler fails after sending its headers, so treat that as an aborted response.
-      if (this.#head && !error) this.abort()
-      this.#closing = this.#ended && !error
-      return this.#closing
+      // But at the exit, a handler may have failed after its complete response, on which middleware is still working.
+      if (error) return (this.#closing = false)
+      const mayEnd = outlet !== res && Boolean(this.#head)
+      if (mayEnd) setTimeout(() => this.abort(), GRACE).unref()
+      else if (this.#head || outlet !== res) this.abort()
+      return (this.#closing = this.#ended || mayEnd)
     })
     Object.defineProperties(res, {
       headersSent: { configurable: true, get: () => Boolean(this.#head) },
       writableEnded: { configurable: true, get: () => this.#ended }
     })
-    Object.assign(res, {
+    Object.assign(outlet, {
       writeHead: this.#writeHead.bind(this),
       write: this.#write.bind(this),
-      end: this.#end.bind(this),
-      flushHeaders: () => this.#write(),
-      destroy: () => this.abort()
+      end: this.#end.bind(this)
     })
+    Object.assign(res, { flushHeaders: () => this.#write(), destroy: () => this.abort() })
   }
 
   /** @param {number} status @param {unknown[]} rest */
@@ -102,13 +112,13 @@ class Capture {
   }
 
   /**
-   * Restores the response's original methods, applies the status and headers in `head`, and calls send. If head is null, it restores
-   * the status and headers that the response had before the handler ran.
-   * @param {Head | null} head @param {() => void} send
+   * Restores the original methods, applies the status and headers, and calls send. At an exit, the response itself gets
+   * the outlet's methods too, so that middleware which has already seen it is not called again.
+   * @param {Head} head @param {() => void} send
    */
-  flush (head, send) {
+  flush ({ status, message, headers }, send) {
+    Object.assign(this.#outlet, this.#original)
     const res = Object.assign(this.#res, this.#original)
-    const { status, message, headers } = head ?? this.#initialHead
     try {
       Reflect.deleteProperty(res, 'writableEnded')
       Reflect.deleteProperty(res, 'headersSent')
@@ -122,7 +132,7 @@ class Capture {
     } finally {
       if (this.#closing) { // release the socket later, because compression middleware may still be writing
         res.once('finish', this.releaseSocket)
-        setTimeout(this.releaseSocket, 10000).unref()
+        setTimeout(this.releaseSocket, GRACE).unref()
       } else {
         this.releaseSocket()
       }

@@ -111,7 +111,7 @@ async function runJob (base, warn, scope, key, args, work, given) {
   })
   transaction?.noteResponse()
   const { declared } = attempt
-  const replacement = await attempt.finish(reply, reply.status !== RETURNED)
+  const replacement = await attempt.finish(reply, { raised: reply.status !== RETURNED })
 
   // A verdict may have come first. Its result then replaces the function's error, which is usually from claim.hold.
   if (reply.status === THREW && !(identity.note && replacement?.outcome === 'replay')) throw error

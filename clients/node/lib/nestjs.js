@@ -4,7 +4,7 @@
 /** @import { CallHandler, ExecutionContext } from '@nestjs/common' with { 'resolution-mode': 'import' } */
 /** @import { Request, Response } from 'express' */
 /** @import * as api from './nestjs-types' */
-/** @import { Route } from './route' */
+/** @import { Progress, Route } from './route' */
 /** @typedef {InstanceType<typeof ModuleRef>} Modules */
 
 const { finished } = require('node:stream')
@@ -14,6 +14,7 @@ const { Observable } = require('rxjs')
 const { Guard } = require('./guard')
 const { findLayer, isChooser } = require('./layers')
 const { addGuardResponses, markRoutes } = require('./openapi')
+const { NEST_KEYS } = require('./private')
 const { STAND_IN_HINT, testing } = require('./setup')
 
 /**
@@ -25,16 +26,36 @@ function ignoreWrites (res) {
   for (const name of ['setHeader', 'appendHeader', 'removeHeader', 'writeHead', 'write', 'end']) Reflect.set(res, name, () => res)
 }
 
-/** @type {(route: Route, req: Request, res: Response, next: CallHandler) => Observable<unknown>} */
-const guardHandler = (route, req, res, next) => new Observable((subscriber) => {
+/**
+ * Returns the status that Nest will send for a handler's result, unless an outer interceptor interferes. Returns nothing
+ * for a handler that responds by itself, through `@Res()` or `@Next()`.
+ * @type {(context: ExecutionContext, res: Response, result: any) => number | undefined}
+ */
+function findStatus (context, res, result) {
+  const [controller, handler, { getMetadata }] = [context.getClass(), context.getHandler(), /** @type {any} */ (Reflect)]
+  const takesResponse = Object.keys(getMetadata(NEST_KEYS.arguments, controller, handler.name) ?? {})
+    .some((parameter) => NEST_KEYS.responseArgument.test(parameter))
+  if (takesResponse && !getMetadata(NEST_KEYS.passthrough, controller, handler.name)) return undefined
+  const redirect = getMetadata(NEST_KEYS.redirect, handler)
+  return redirect ? result?.statusCode ?? redirect.statusCode ?? 302 : res.statusCode
+}
+
+/** @type {(route: Route, context: ExecutionContext, next: CallHandler) => Observable<unknown>} */
+const guardHandler = (route, context, next) => new Observable((subscriber) => {
+  /** @type {[Request, Response]} */
+  const [req, res] = [context.switchToHttp().getRequest(), context.switchToHttp().getResponse()]
   let started = false
   let completed = false
-  let failed = false
+  /** @type {Partial<Progress>} */
+  let progress = {}
   const run = () => {
     started = true
     if (subscriber.closed) return
     subscriber.add(next.handle().subscribe({
-      next: (value) => subscriber.next(value),
+      next (value) {
+        progress.status = findStatus(context, res, value)
+        subscriber.next(value)
+      },
       error: (error) => subscriber.error(error),
       complete () {
         completed = true
@@ -42,7 +63,7 @@ const guardHandler = (route, req, res, next) => new Observable((subscriber) => {
       }
     }))
   }
-  route.handle(req, res, { run, watchErrors: () => () => failed }).then(() => {
+  route.handle(req, res, { run, watch: (given) => { progress = given } }).then(() => {
     if (started) return
     finished(res, () => {
       ignoreWrites(res)
@@ -52,7 +73,7 @@ const guardHandler = (route, req, res, next) => new Observable((subscriber) => {
   }, (error) => subscriber.error(error))
   // RxJS calls this when the subscription ends. If the handler has neither completed nor responded by then, it counts as failed: it
   // threw, or an outer interceptor stopped waiting for it.
-  return () => { failed = !completed && !res.headersSent }
+  return () => { progress.failed = !completed && !res.headersSent }
 })
 
 /**
@@ -117,8 +138,7 @@ function Idempotent (options) {
     /** @param {ExecutionContext} context @param {CallHandler} next */
     intercept (context, next) {
       if (context.getType() !== 'http') throw new TypeError('@Idempotent guards HTTP routes only')
-      const http = context.switchToHttp()
-      return guardHandler(this.#route ?? this.onModuleInit(), http.getRequest(), http.getResponse(), next)
+      return guardHandler(this.#route ?? this.onModuleInit(), context, next)
     }
   }
   Inject(ModuleRef)(IdempotencyInterceptor, undefined, 0)

@@ -6,7 +6,7 @@
 const { RequestMethod } = require('@nestjs/common')
 const contract = require('./contract.json')
 const { NEST_KEYS } = require('./private')
-const { SAFE_METHODS } = require('./route')
+const { SAFE_METHODS } = require('./request')
 
 const MARK = 'x-idempotent'
 const PROBLEM = 'application/problem+json'

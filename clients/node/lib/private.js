@@ -28,6 +28,9 @@ const checked = new WeakSet()
 const NEST_KEYS = {
   method: 'method',
   arguments: '__routeArguments__',
+  responseArgument: /^[12]:/, // among the arguments, the key of @Res() or @Next()
+  passthrough: '__responsePassthrough__',
+  redirect: '__redirect__',
   extensions: 'swagger/apiExtension',
   parameters: 'swagger/apiParameters'
 }

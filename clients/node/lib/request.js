@@ -10,6 +10,7 @@
 
 const contract = require('./contract.json')
 
+const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS', 'TRACE']
 const PARAMETERS = new RegExp(`^(?:${contract.key_parameters_pattern})$`)
 const PRINTABLE = /^[ -~]{1,255}$/
 
@@ -126,4 +127,4 @@ function serializeParsedBody (req) {
   }
 }
 
-module.exports = { callOption, findKey, readBody, readHeaderKey }
+module.exports = { SAFE_METHODS, callOption, findKey, readBody, readHeaderKey }

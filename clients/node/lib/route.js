@@ -1,5 +1,5 @@
 'use strict'
-// Guards the requests of one route. The Express and NestJS adapters only start the handler and report its errors.
+// Guards the requests of one route. The Express and NestJS adapters only start the handler and report its progress.
 /** @import { Request, Response } from 'express' */
 /** @import { Settings } from './attempt' */
 /** @import { Database, Row } from './database' */
@@ -11,24 +11,32 @@
  * @typedef {{ database: Database, ownLayer: Layer, htmlRefusals?: boolean }} Base
  */
 /**
- * run starts the handler. It is not called if the guard sends its own response.
- * @typedef {{ run: () => void, watchErrors: () => () => boolean }} Handler
+ * What a framework's adapter has seen of the handler.
+ * @typedef {object} Progress
+ * @property {boolean} failed It threw before it responded.
+ * @property {boolean} isRouted A route has matched. Otherwise the response is the router's own.
+ * @property {number} [status] Its own status, if other code may change that before the guard gets the response.
+ */
+/**
+ * run starts the handler. It is not called if the guard sends its own response. watch keeps a Progress up to date.
+ * @typedef {{ run: () => void, watch: (progress: Progress) => void }} Handler
  */
 
 const { AsyncResource } = require('node:async_hooks')
 const { Attempt } = require('./attempt')
-const { Capture } = require('./capture')
+const { Delivery, canSeeExit } = require('./delivery')
 const { useDictionaryMode } = require('./dictionary')
 const { hashBody } = require('./fingerprint')
 const { isChooser, joinClient, joinOption } = require('./layers')
 const { serializeNote } = require('./note')
 const { readOptions } = require('./options')
-const { callOption, findKey, readBody, readHeaderKey } = require('./request')
-const { sendBody, sendOutcome } = require('./response')
+const { SAFE_METHODS, callOption, findKey, readBody, readHeaderKey } = require('./request')
+const { sendOutcome } = require('./response')
 const { formatScope, hasOnePart, isScopeMissing } = require('./scope')
 const { STAND_IN_HINT, createWarner, testing } = require('./setup')
 
-const SAFE_METHODS = ['GET', 'HEAD', 'OPTIONS', 'TRACE']
+const NO_EXIT = "the handler did not run, because the guard cannot see this server's responses leave; add " +
+  "app.use(storeResponses) of 'payonce' before all other middleware"
 const TENANTS = 'this route seems to serve several tenants, but its scope has one part; unless that is unique across tenants, return [tenant, user]'
 
 /**
@@ -122,7 +130,12 @@ class Route {
     const target = `${req.method} ${req.originalUrl.replace(/^([^?]*)\?$/, '$1')}`
     const note = this.#options.note && await readNote(req, this.#options.note)
     const identity = { scope, key, mayRepeat, target, hash, previousHash, note }
-    const attempt = new Attempt(await this.#findSettings(req), identity)
+    const settings = await this.#findSettings(req)
+    if (!settings.layer && !canSeeExit(res)) {
+      console.error(`payonce: ${NO_EXIT}`)
+      return this.#send(res, 'failed')
+    }
+    const attempt = new Attempt(settings, identity)
     await this.#run(attempt, req, res, handler)
     if ((this.#choose || attempt.transaction?.setsSearchPath) && hasOnePart(found)) this.#warnOnce(TENANTS)
   }
@@ -169,13 +182,15 @@ class Route {
     const { transaction } = attempt
     if (transaction) transaction.warn = (message) => this.#warnOnce(message, nameRoute(req))
     const joined = transaction?.client && this.#options.ambient ? transaction : undefined
-    const capture = new Capture(res, () => transaction?.noteResponse())
-    req.claim = attempt.start(() => transaction ? capture.abort() : capture.releaseSocket())
+    const delivery = new Delivery(res, () => transaction?.noteResponse())
+    req.claim = attempt.start(() => transaction ? delivery.abort() : delivery.stopWaiting())
     const { emit } = req
-    let hasFailed = () => false
+    /** @type {Progress} */
+    let progress = { failed: false, isRouted: true }
     /** @param {Handler} current */
     const run = (current) => {
-      hasFailed = current.watchErrors()
+      progress = { failed: false, isRouted: true }
+      current.watch(progress)
       if (!joined) return current.run()
       joined.enter(() => {
         // Bind the request's events to the transaction's async context. Otherwise a body parser after the guard would resume the
@@ -186,13 +201,18 @@ class Route {
     }
     this.#running.set(req, run)
     run(handler)
-    const response = await capture.response
+    const response = await delivery.receive()
     this.#running.delete(req)
     if (joined && req.emit !== emit) req.emit = emit
-    const replacement = await attempt.finish(response, hasFailed())
-    if (replacement && (response || attempt.waitedForItself)) capture.flush(null, () => this.#send(res, replacement))
-    else capture.flush(response, () => response ? sendBody(res, response.body) : res.destroy())
+    const replacement = await attempt.finish(response, {
+      raised: progress.failed,
+      isRouted: progress.isRouted,
+      wasReplaced: delivery.wasReplaced(progress),
+      passOut: () => delivery.passOut(progress)
+    }) ?? (delivery.isBroken && 'unconfirmed')
+    if (replacement && (response || attempt.waitedForItself)) delivery.replace(() => this.#send(res, replacement))
+    else delivery.send()
   }
 }
 
-module.exports = { Route, SAFE_METHODS }
+module.exports = { Route }

@@ -85,7 +85,8 @@ export interface RouteOptions {
   scope: Scope | ScopeFunction
   /**
    * Commits the handler's writes together with the response. After a 5xx response, they roll back, and a retry runs the handler again. If
-   * the handler failed without using the transaction, the key is left in doubt instead.
+   * the handler failed without using the transaction, the key is left in doubt instead. A handler that calls a provider
+   * also needs `recovers`.
    * - Pass your database client, such as a pg Pool, and the handler's calls on it join the transaction (see `ambient`).
    * - Pass a function to choose that client for each request.
    * - Pass `true`, and only calls on `claim.tx` join the transaction.
@@ -319,6 +320,11 @@ export function once (tx: Transaction, options: OnceOptions): Promise<boolean>
 export function outsideTransaction<T> (work: () => T): T
 /** Returns one statement that installs or upgrades the guard. It is safe to run again. */
 export function sql (schema?: string, options?: InstallOptions): string
+/**
+ * Middleware that marks where a success is stored. Middleware that was added before it can no longer put the key in
+ * doubt, so add it before any middleware that commits. Without it, a success is stored as it leaves the application.
+ */
+export const storeResponses: Middleware
 
 declare global {
   namespace Express {

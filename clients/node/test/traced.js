@@ -24,7 +24,8 @@ async function checkTracer (t, readExport) {
     await db.ready
     for (const status of [201, 402]) {
       const key = createKey()
-      const send = await serve(t, guard.express({ scope: 'shop', transaction: name !== 'none' && db }), async (req, res) => {
+      const guarded = guard.express({ scope: 'shop', transaction: name !== 'none' && db })
+      const send = await serve(t, require('compression')({ threshold: 0 }), guarded, async (req, res) => {
         await transact(db, (tx) => insert(tx, key))
         res.status(status).json({ client_secret: SECRET })
       })

@@ -32,6 +32,13 @@ func buildNode(ctx context.Context, root, dir, runtime string) ([]string, error)
 			script = twin
 		}
 		return []string{"env", "NODE_PATH=" + dir + "/app:" + dir + "/app/node_modules:" + modules, programs + "/node", script}, err
+	case "node/late":
+		fastify, err := Run(ctx, root, "scripts/npm-packages.sh", suite+"/frameworks/fastify", "path")
+		if err != nil {
+			return nil, err
+		}
+		command[1] += ":" + fastify
+		script = suite + "/frameworks/node-late/app.js"
 	case "node/twin":
 		script = twin
 	case "node/express-typeorm":

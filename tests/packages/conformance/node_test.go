@@ -45,6 +45,15 @@ func checkExpress(t *testing.T, s *target) {
 	require.Equal(t, readFile(t, "apps/app.js"), disconnectAndRetry(t, s, newRequest("/charges", `"then":"file"`)).body)
 }
 
+func TestNodeLateCommits(t *testing.T) {
+	t.Parallel()
+	var targets []*target
+	for _, name := range []string{"express", "fastify", "nestjs"} {
+		targets = append(targets, &target{name: name, runtime: "node/late", env: []string{"FRAMEWORK=" + name}})
+	}
+	runLateCommits(t, targets...)
+}
+
 // runNodeSuite runs a command in the package's folder. The suite gets a server of its own, whose settings it changes.
 func runNodeSuite(t *testing.T, command ...string) {
 	programs, err := clientapps.FindNode(t.Context(), findRoot(t))

@@ -2,13 +2,13 @@
 import { drizzle } from 'drizzle-orm/node-postgres'
 import express from 'express'
 import knex, { type Knex } from 'knex'
-import { type Claim, Guard, InProgressError, Verdict, once, outsideTransaction } from 'payonce'
+import { type Claim, Guard, InProgressError, Verdict, once, outsideTransaction, storeResponses } from 'payonce'
 import { createClaim, createDoubt, reset, useStandIn } from 'payonce/testing'
 import pg from 'pg'
 import { DataSource, type EntityManager } from 'typeorm'
 
 const guard = new Guard({ connectionString: process.env.DATABASE_URL, max: 20 })
-express().post('/orders/:id', guard.express({ scope: (req) => req.get('X-User'), transaction: true }), async (req, res) => {
+express().use(storeResponses).post('/orders/:id', guard.express({ scope: (req) => req.get('X-User'), transaction: true }), async (req, res) => {
   const { rows } = await req.claim.tx.query<{ id: string }>('SELECT $1 AS id', [req.params.id.toUpperCase()])
   res.json([rows[0].id, req.claim.downstreamKey])
 })

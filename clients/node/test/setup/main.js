@@ -58,8 +58,9 @@ async function main () {
   if (!server) throw new Error(NO_SERVER)
   const modules = installModules(resolve(TESTS, '../../../tests/packages/conformance'))
   const prisma = otherPrisma ? installModules(otherPrisma) : modules
-  const streams = installModules(join(__dirname, 'streams'))
-  const NODE_PATH = [generateClients(prisma, modules), prisma, modules, streams].join(delimiter)
+  const extras = installModules(join(__dirname, 'extras'))
+  const fastify = installModules(resolve(TESTS, '../../../tests/packages/conformance/frameworks/fastify'))
+  const NODE_PATH = [generateClients(prisma, modules), prisma, modules, extras, fastify].join(delimiter)
   const folder = findNodeFolder()
   const PATH = folder + delimiter + process.env.PATH
   await withDatabase(server, modules, (DATABASE_URL) =>
