@@ -3,6 +3,7 @@
 
 const assert = require('node:assert/strict')
 const { once } = require('node:events')
+const { readFileSync } = require('node:fs')
 const { connect } = require('node:net')
 const { describe, test } = require('node:test')
 const compression = require('compression')
@@ -39,7 +40,7 @@ async function listen (t, app) {
   const server = app.listen(0, '127.0.0.1')
   t.after(() => server.close().closeAllConnections())
   await once(server, 'listening')
-  return (path) => createSender(`http://127.0.0.1:${server.address().port}${path}`)
+  return Object.assign((path) => createSender(`http://127.0.0.1:${server.address().port}${path}`), { server })
 }
 
 describe('middleware before the guard', () => {
@@ -218,6 +219,21 @@ describe('storeResponses', () => {
     assert.deepEqual([await send(failed, storeResponses, replaceWith(500)), await send(failed)], [500, 409])
     assert.equal(handler.mock.callCount(), 2)
   })
+})
+
+test('with the timeout of docs/express.md, a handler that finishes late is replayed', async (t) => {
+  const [recipe] = /^server\.setTimeout.*/m.exec(readFileSync(`${__dirname}/../docs/express.md`, 'utf8'))
+  const [started, finish, key] = [createGate(), createGate(), createKey()]
+  const handler = t.mock.fn((req, res) => started.open(req.socket) ?? finish.then(() => create(req, res)))
+  const to = await listen(t, express().use(compression(), addSession()).post('/', guarded({ recovers: true }), handler))
+  new Function('server', recipe)(to.server)
+  const [send, first] = [to('/'), assert.rejects(to('/')(key), /fetch failed/)]
+  assert.equal((await started).timeout, 30000)
+  await started.then((socket) => socket.setTimeout(1)).then(() => first)
+  assert.equal(await send(key), '409 key_in_progress')
+  finish.open()
+  await waitUntil(async () => await send(key) !== '409 key_in_progress')
+  assert.deepEqual([await send(key), handler.mock.callCount()], ['201 replay', 1])
 })
 
 test("a handler's 307 or 308 is stored, and a router's own releases the key", async (t) => {

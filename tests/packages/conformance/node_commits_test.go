@@ -26,14 +26,15 @@ func TestNodeExpressMiddlewareTransaction(t *testing.T) {
 				.then(() => end(...args), () => { res.status(500); end() })
 			next()
 		}
-		`+p.readBlock(nodeDocs+"express.md", "useGuardTransaction")+p.readBlock(nodeDocs+"express.md", "commitBeforeEnd")+`
-		app.post('/wrong', commitBeforeEnd, guard.express({ scope }), createOrder)
+		`+p.readBlock(nodeDocs+"express.md", "useGuardTransaction")+`
+		app.post('/inside', guard.express({ scope }), commitBeforeEnd, createOrder)
+		app.post('/outside', commitBeforeEnd, guard.express({ scope }), createOrder)
 		app.listen(process.env.PORT, '127.0.0.1')`)
 	p.run(`npx --no payonce-guard install`)
 	h := startHeldOrders(p, "exec node main.js")
 	h.check("/orders", true)
-	h.check("/purchases", false)
-	h.requireRetry(h.failCommit("/wrong"), "201 replay", 0) // what the page warns of
+	h.check("/inside", false)
+	h.check("/outside", false)
 }
 
 func TestNodeFastifyHookTransaction(t *testing.T) {

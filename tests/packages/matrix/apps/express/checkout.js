@@ -1,7 +1,7 @@
 'use strict'
 // The recommended checkout, with its reconciler and its webhook.
 /** @import { Claim, Client, Doubt, Guard } from 'payonce' */
-/** @typedef {{ order_id: string, use_reference: boolean }} Purchase */
+/** @typedef {{ order_id: string }} Purchase */
 /** @typedef {{ id: string, order_id: string, status: string }} Charge */
 
 const { Verdict } = require('payonce')
@@ -14,7 +14,7 @@ const describeResult = (order, result) => ({ status: STATUSES[result] ?? 402, bo
 
 /** @type {(method: 'GET' | 'POST', claim: Claim | Doubt, purchase: Purchase) => Promise<any>} */
 async function ask (method, claim, purchase) {
-  const key = purchase.use_reference ? claim.reference('charge') : claim.downstreamKey
+  const key = claim.reference('charge')
   return JSON.parse((await callProvider(method, { order: purchase.order_id, key })).text)
 }
 
