@@ -39,6 +39,7 @@ class Capture {
   /** @type {Buffer[]} */
   #parts = []
   #ended = false
+  #aborted = false
   #closing = false
   /** @type {(response: Captured | null) => void} */
   #resolve = () => {}
@@ -56,11 +57,11 @@ class Capture {
     this.initialHead = readHead(res)
     /** @type {Promise<Captured | null>} Resolves to null if the sender aborted the response. */
     this.response = new Promise((resolve) => { this.#resolve = resolve })
-    this.releaseSocket = keepOpen(res.req.socket, (error) => {
+    this.releaseSocket = keepOpen(res.req, (error) => {
       // Express destroys the socket when a handler fails after sending its headers, so treat that as an aborted response.
       // But at the exit, a handler may have failed after its complete response, on which middleware is still working.
       if (error) return (this.#closing = false)
-      const mayEnd = outlet !== res && Boolean(this.#head)
+      const mayEnd = outlet !== res && Boolean(this.#head) && !this.#aborted
       if (mayEnd) setTimeout(() => this.abort(), GRACE).unref()
       else if (this.#head || outlet !== res) this.abort()
       return (this.#closing = this.#ended || mayEnd)
@@ -107,6 +108,7 @@ class Capture {
 
   /** Gives up on a response that has not ended. */
   abort () {
+    this.#aborted = true
     this.#resolve(null)
     return this.#res
   }

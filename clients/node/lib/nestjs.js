@@ -27,12 +27,13 @@ function ignoreWrites (res) {
 }
 
 /**
- * Returns the status that Nest will send for a handler's result, unless an outer interceptor interferes. Returns nothing
- * for a handler that responds by itself, through `@Res()` or `@Next()`.
+ * Returns the status that Nest will send for a handler's result, unless an outer interceptor interferes. Returns
+ * nothing for a handler that responds by itself, through `@Res()` or `@Next()`.
  * @type {(context: ExecutionContext, res: Response, result: any) => number | undefined}
  */
 function findStatus (context, res, result) {
-  const [controller, handler, { getMetadata }] = [context.getClass(), context.getHandler(), /** @type {any} */ (Reflect)]
+  const [controller, handler] = [context.getClass(), context.getHandler()]
+  const { getMetadata } = /** @type {any} */ (Reflect)
   const takesResponse = Object.keys(getMetadata(NEST_KEYS.arguments, controller, handler.name) ?? {})
     .some((parameter) => NEST_KEYS.responseArgument.test(parameter))
   if (takesResponse && !getMetadata(NEST_KEYS.passthrough, controller, handler.name)) return undefined

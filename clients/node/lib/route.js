@@ -44,7 +44,8 @@ const TENANTS = 'this route seems to serve several tenants, but its scope has on
  * discards the request's body.
  * @type {(req: Request, res: Response) => boolean}
  */
-const isOver = (req, res) => res.headersSent || req.socket.readable === false
+const isOver = (req, res) =>
+  res.headersSent || (req.httpVersionMajor === 2 ? req.aborted : req.socket.readable === false)
 
 /**
  * Names a route for the log by its pattern, because the actual path may contain IDs.

@@ -36,11 +36,11 @@ function intercept (socket) {
 }
 
 /**
- * Makes the socket look open until the returned function is called.
- * @type {(socket: unknown, delayDestroy: DelayDestroy) => () => void}
+ * Makes a request's socket look open until the returned function is called. With HTTP/2, it has none of its own.
+ * @type {(req: import('node:http').IncomingMessage, delayDestroy: DelayDestroy) => () => void}
  */
-function keepOpen (socket, delayDestroy) {
-  if (!(socket instanceof Socket)) return () => {}
+function keepOpen ({ socket, httpVersionMajor }, delayDestroy) {
+  if (!(socket instanceof Socket) || httpVersionMajor === 2) return () => {}
   const state = states.get(socket) ?? intercept(socket)
   state.holders.add(delayDestroy)
   return () => {

@@ -71,8 +71,8 @@ describe('middleware before the guard', () => {
     'abandons the claim': ['201', delay((res, proceed) => res.req.claim.abandon() ?? proceed())],
     'destroys the response': ['closed', delay((res) => res.destroy())],
     'destroys the socket': ['closed', delay((res) => res.req.socket.destroy())],
-    'fails after it has written the head': ['500 outcome_unknown', delay((res) => res.writeHead(201).status(500).end())],
-    'raises an error after it has written the head': ['closed', delay((res) => res.writeHead(201).req.socket.destroy())],
+    'fails after writing the head': ['500 outcome_unknown', delay((res) => res.writeHead(201).status(500).end())],
+    'destroys the socket after the head': ['closed', delay((res) => res.writeHead(201).req.socket.destroy())],
     'throws in res.end': ['500 outcome_unknown', (req, res, next) => {
       res.end = req.get('X-Retry') ? res.end : () => assert.fail('expected by the test')
       next()
@@ -158,7 +158,8 @@ describe('compression, CORS and sessions', () => {
       create(req, res.location('/first'))
     }, { recovers: true, lease: 3600 })
     assert.deepEqual([await send(key), send.last.text], ['202 replay', 'second'])
-    assert.deepEqual(['Location', 'Access-Control-Allow-Origin'].map((name) => send.last.headers.get(name)), [null, '*'])
+    const { headers } = send.last
+    assert.deepEqual([headers.get('Location'), headers.get('Access-Control-Allow-Origin')], [null, '*'])
   })
 
   test('keep the success of a handler that throws after it has responded', async (t) => {
@@ -210,7 +211,8 @@ describe('storeResponses', () => {
     const [countLines, handler] = [captureLog(t), t.mock.fn(create)]
     const send = async (key, ...middleware) => {
       const app = express().post('/', ...middleware, guarded(), handler)
-      return (await serverless(app)({ httpMethod: 'POST', path: '/', headers: { 'Idempotency-Key': key } }, {})).statusCode
+      const event = { httpMethod: 'POST', path: '/', headers: { 'Idempotency-Key': key } }
+      return (await serverless(app)(event, {})).statusCode
     }
     const [passed, failed] = [createKey(), createKey()]
     assert.deepEqual([await send(passed, addSession()), handler.mock.callCount()], [500, 0])
@@ -240,7 +242,7 @@ test("a handler's 307 or 308 is stored, and a router's own releases the key", as
   captureLog(t)
   for (const status of [307, 308]) {
     const handler = t.mock.fn(create)
-    const removeSlash = (req, res, next) => req.path.endsWith('/') ? res.redirect(status, req.path.slice(0, -1)) : next()
+    const removeSlash = (req, res, next) => req.path === '/orders/' ? res.redirect(status, '/orders') : next()
     const to = await listen(t, express().use(guarded(), removeSlash)
       .post('/orders', handler)
       .post('/paid', (req, res) => res.redirect(status, '/thanks'))
