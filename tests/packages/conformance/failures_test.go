@@ -52,7 +52,7 @@ func checkTransaction(t *testing.T, s *target) {
 		require.Zero(t, s.countOrders(t, r.id)+s.countKeys(t, r.id), sql)
 	}
 
-	statuses := []int{500, 307}
+	statuses := []int{500}
 	if s.masksErrors {
 		statuses = append(statuses, 202) // from the app's error handler
 	}

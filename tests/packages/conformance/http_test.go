@@ -55,17 +55,7 @@ func checkScopes(t *testing.T, s *target) {
 	s.expect(t, r.with("Authorization", "Bearer bob"), "201", "201 replay")
 	s.send(t.Context(), r.with("Authorization")).expect(t, "401", "400 scope_missing")
 	require.Len(t, slices.Compact(s.psp.charges(r.id)), 2, "each caller has a downstream key of its own")
-	if !s.legacy {
-		s.expect(t, newRequest("/unscoped"), "400 scope_missing")
-		return
-	}
-	countWarnings := func() int {
-		s.expect(t, r.withPath("/unscoped"), "204")
-		return strings.Count(readFile(t, s.log.Name()), "without a scope")
-	}
-	warnings := countWarnings()
-	require.Positive(t, warnings)
-	require.Equal(t, warnings, countWarnings(), "it warns once")
+	s.expect(t, newRequest("/unscoped"), "400 scope_missing")
 }
 
 // checkProblem compares a package's problem response with the one that the payonce server sends for the same code.
@@ -132,11 +122,12 @@ func checkReusedKey(t *testing.T, s *target) {
 
 func checkStatuses(t *testing.T, s *target) {
 	const doubt = "409 outcome_unknown"
-	retries := map[int]string{307: "201", 308: "201", 401: "201", 425: "201", 429: "201", 503: "201", 403: "403 replay", 408: doubt, 500: doubt, 502: doubt}
-	if s.legacy {
-		retries[408] = "408 replay"
-	} else if s.isProxy() {
-		retries[500] = "500 replay"
+	retries := map[int]string{
+		307: "307 replay", 308: "308 replay", 401: "201", 425: "201", 429: "201", 503: "201", 403: "403 replay",
+		408: doubt, 500: doubt, 502: doubt,
+	}
+	if s.isProxy() { // It cannot tell a handler's redirect from a router's.
+		retries[307], retries[308], retries[500] = "201", "201", "500 replay"
 	}
 	for status, retry := range retries {
 		r, first := newRequest("/charges"), strconv.Itoa(status)
