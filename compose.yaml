@@ -42,9 +42,9 @@ services:
       PAYONCE_DATABASE_URL: postgres://payonce_server@database:5432/payonce
       PGPASSWORD: ${SERVER_PASSWORD:-server}
       PAYONCE_OUTBOX_URL: ${OUTBOX_URL:-http://simulator:9090/messages}
-      PAYONCE_OUTBOX_SECRET: ${OUTBOX_SECRET:-}
-      PAYONCE_NUMBER_PREFIX: ${NUMBER_PREFIX:-}
-      PAYONCE_SECOND_PAYMENT: refund
+      PAYONCE_OUTBOX_SECRET: ${OUTBOX_SECRET:-}  # scripts/compose.sh puts one into .env
+      # The rest is for the simulator, whose account no other system uses.
+      PAYONCE_NUMBER_PREFIX: ${NUMBER_PREFIX:-none}
       PAYONCE_ALIPAY_APP_ID: "2021000000000001"
       PAYONCE_ALIPAY_PRIVATE_KEY_FILE: /data/keys/alipay-merchant.pem
       PAYONCE_ALIPAY_PUBLIC_KEY_FILE: /data/keys/alipay-public.pem

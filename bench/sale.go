@@ -95,7 +95,7 @@ func withSale(ctx context.Context, s *suite.Suite, install installer, c checkout
 	defer stopBackend()
 	environment := append(configureProvider(keys, c.providerName, backend),
 		"PAYONCE_OUTBOX_URL=http://"+backend+"/shop", "PAYONCE_OUTBOX_SECRET="+webhookSecret)
-	if w.api, err = seller.start(ctx, address, environment, "serve"); err != nil {
+	if w.api, err = seller.start(ctx, address, environment, "serve", "--number-prefix", "none"); err != nil {
 		return err
 	}
 	if err := w.warmUp(ctx); err != nil {

@@ -58,7 +58,7 @@ func Install(files fs.FS, migrations string, version int32, guardVersion int, sc
 			if path.Base(name) == "grants.sql" {
 				last = append(last, string(body))
 			} else {
-				parts = append(parts, string(body))
+				parts = append(parts, makeDurable(string(body)))
 				routines = append(routines, ListSignatures(string(body))...)
 			}
 			return err

@@ -25,11 +25,13 @@ spec:
           args:
             - console
             - --listen=0.0.0.0:8090
+            - --probe-listen=0.0.0.0:9465
           env:
             - {name: PAYONCE_DATABASE_URL_FILE, value: /etc/payonce/owner-url.txt}
             - {name: PAYONCE_CONSOLE_PASSWORD_FILE, value: /etc/payonce/console-password.txt}
           ports:
             - {name: http, containerPort: 8090}
+            - {name: metrics, containerPort: 9465}
           readinessProbe:
             httpGet: {path: /healthz, port: http}   # the alerts need /metrics most while the database is down
             periodSeconds: 5
@@ -52,7 +54,7 @@ spec:
         - name: secrets
           secret: {secretName: payonce-console, defaultMode: 0440}
 ---
-# Publish only /console, over HTTPS. /metrics needs no login.
+# Publish it over HTTPS.
 apiVersion: v1
 kind: Service
 metadata:

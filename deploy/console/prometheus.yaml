@@ -8,5 +8,5 @@ rule_files: [../observability/alerts.yaml]
 scrape_configs:
   - job_name: payonce-console
     static_configs:
-      - targets: ["127.0.0.1:8090"]
+      - targets: ["127.0.0.1:9465"]
   # With the proxy, add its --probe-listen address as the job payonce-proxy.

@@ -36,15 +36,15 @@ spec:
           args:
             - serve
             - --listen=0.0.0.0:8080
+            - --probe-listen=0.0.0.0:9464
             - --drain-delay=10s       # time for Kubernetes to stop routing requests to this pod
             - --stop-within=45s
           env:
             - {name: PAYONCE_DATABASE_URL_FILE, value: /etc/payonce/database/url}
             - {name: PAYONCE_OUTBOX_URL, value: "https://shop.example/webhook"}
             - {name: PAYONCE_OUTBOX_SECRET_FILE, value: /etc/payonce/webhook/secret}
-            # Never change the prefix of an installation that has orders. If yours has none, remove this line.
-            - {name: PAYONCE_NUMBER_PREFIX, value: live}
-            - {name: PAYONCE_SECOND_PAYMENT, value: refund}
+            # A new database needs the prefix that you chose in the checklist. Later servers use the stored one.
+            - {name: PAYONCE_NUMBER_PREFIX, value: ""}
             - {name: PAYONCE_ALIPAY_APP_ID, value: "2021000000000001"}
             - {name: PAYONCE_ALIPAY_PRIVATE_KEY_FILE, value: /etc/payonce/alipay/private-key.pem}
             - {name: PAYONCE_ALIPAY_PUBLIC_KEY_FILE, value: /etc/payonce/alipay/alipay-public-key.pem}
@@ -52,6 +52,7 @@ spec:
             - {name: PAYONCE_ALIPAY_NOTIFY_URL, value: "https://pay.example/webhooks/alipay"}
           ports:
             - {name: http, containerPort: 8080}
+            - {name: metrics, containerPort: 9464}
           # A server listens only once it has reached the database, which may be failing over or waking up.
           startupProbe:
             httpGet: {path: /healthz, port: http}

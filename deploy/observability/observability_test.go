@@ -221,7 +221,7 @@ func expose(t *testing.T) *exposition {
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	e := &exposition{t: t, pool: pool, metrics: metrics.New(pool, slog.New(slog.DiscardHandler),
-		guard.KeyMetrics, guard.DoubtMetrics, payments.BacklogMetrics, payments.ExtraPaymentMetrics)}
+		guard.KeyMetrics, guard.DoubtMetrics, payments.BacklogMetrics)}
 	e.metrics.WatchBatcher(postgres.NewBatcher(pool, 0))
 	e.server = httptest.NewServer(e.metrics.Handler())
 	t.Cleanup(e.server.Close)

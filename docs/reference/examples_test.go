@@ -72,9 +72,9 @@ func recordExamples(t *testing.T) map[string][]string {
 
 	r.show("health", 200, "GET /healthz", "", "")
 	r.show("readiness", 200, "GET /readyz", "", "")
-	r.showLine("metrics", "GET /metrics", "# TYPE payonce_account_refusals_total")
 	r.showLine("openapi", "GET /openapi.yaml", "openapi: ")
 
+	r.listMerchant()
 	r.client.APIKey = listedKey
 	r.send(201, "POST /v1/charges", "pay-2001", strings.Replace(charge, "1001", "2001", 1))
 	r.payAtAlipay("notifyMerchant", "2001", "/webhooks/alipay/tea-shop")
@@ -95,6 +95,8 @@ type recorder struct {
 	// webhooks gets what Alipay sends to the server, and what the server sends to the shop.
 	webhooks chan webhook
 	examples map[string][]string
+	// listMerchant loads a merchants file, after which only its merchant can charge.
+	listMerchant func()
 }
 
 type webhook struct {
@@ -125,7 +127,8 @@ func newRecorder(t *testing.T) *recorder {
 	set := merchants.Set{"": openAccounts("/webhooks/alipay"), "tea-shop": openAccounts("/webhooks/alipay/tea-shop")}
 	db := pgtest.New(t)
 	served, _ := servertest.New(t, db.AppURL, set[""].Providers, server.DefaultConfig(), slog.New(slog.DiscardHandler))
-	served.SetMerchants(set)
+	served.SetMerchants(merchants.Set{"": set[""]})
+	r.listMerchant = func() { served.SetMerchants(set) }
 	require.NoError(t, apikeys.Store(t.Context(), db.Pool(t), shopKey, "shop", ""))
 	require.NoError(t, apikeys.Store(t.Context(), db.Pool(t), listedKey, "tea-shop", ""))
 	web.Config.Handler = served.API

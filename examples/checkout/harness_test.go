@@ -90,7 +90,6 @@ func open(t *testing.T, adjustments ...func(*shop)) *street {
 	all, err := providers.Configured(keys.Configure(providersAt.URL, address), nil)
 	require.NoError(t, err)
 	config := server.DefaultConfig()
-	config.AutoRefund = true // as the shop's README asks
 	served, _ := servertest.New(t, db.AppURL, all, config, slog.New(slog.DiscardHandler))
 	s.reconcile, web.Config.Handler = served.Reconciler, s.countCharges(served.API)
 	web.Start()

@@ -53,7 +53,8 @@ func startProcess(t *testing.T, binary string) (*demoenv.Server, *demoenv.Simula
 	require.NoError(t, err)
 	simulator := servertest.StartSimulator(t, "http://"+address)
 	server := servertest.Start(t, demoenv.ServerOptions{
-		Binary: binary, Args: []string{"serve", "--provider-deadline", "2s", "--lease", "12s"}, Address: address,
+		Binary: binary, Address: address,
+		Args:        []string{"serve", "--number-prefix", "none", "--provider-deadline", "2s", "--lease", "12s"},
 		Environment: append(simulator.Environment("http://"+address), "PAYONCE_DATABASE_URL="+db.AppURL),
 	})
 	return server, simulator

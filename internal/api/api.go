@@ -23,7 +23,6 @@ import (
 // API serves the payment API.
 type API struct {
 	handler   http.Handler
-	metrics   http.Handler
 	draining  atomic.Bool
 	payments  *payments.Service
 	apiKeys   *apikeys.Authenticator
@@ -34,7 +33,7 @@ type API struct {
 
 // New makes the handler of the payment API.
 func New(service *payments.Service, apiKeys *apikeys.Authenticator, log *slog.Logger) *API {
-	api := &API{payments: service, apiKeys: apiKeys, log: log, metrics: service.Metrics().Handler(), counters: counters{since: time.Now()}}
+	api := &API{payments: service, apiKeys: apiKeys, log: log, counters: counters{since: time.Now()}}
 	api.admission.Backlog = service.Batcher().Backlog
 	api.handler = httpserver.Observed(log, service.Metrics(), api.routes())
 	return api
@@ -68,7 +67,6 @@ func (api *API) routes() *mux.Router {
 	router.HandleFunc("/healthz", api.healthz).Methods(http.MethodGet, http.MethodHead)
 	router.HandleFunc("/readyz", api.readyz).Methods(http.MethodGet, http.MethodHead)
 	router.HandleFunc("/openapi.yaml", api.getOpenAPI).Methods(http.MethodGet, http.MethodHead)
-	router.HandleFunc("/metrics", api.getMetrics).Methods(http.MethodGet, http.MethodHead)
 	router.Use(httpserver.RecordRoute)
 	router.NotFoundHandler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		httpserver.WriteProblem(w, httpserver.NotFound.Problem())
@@ -218,7 +216,14 @@ func (api *API) healthz(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, map[string]string{"status": "ok"})
 }
 
-func (api *API) getMetrics(w http.ResponseWriter, r *http.Request) { api.metrics.ServeHTTP(w, r) }
+// Probes serves /healthz, /readyz and /metrics. The metrics need no API key, so it is for an unpublished address.
+func (api *API) Probes() http.Handler {
+	probes := http.NewServeMux()
+	probes.HandleFunc("GET /healthz", api.healthz)
+	probes.HandleFunc("GET /readyz", api.readyz)
+	probes.Handle("GET /metrics", api.payments.Metrics().Handler())
+	return probes
+}
 
 func (api *API) readyz(w http.ResponseWriter, r *http.Request) {
 	if api.draining.Load() {

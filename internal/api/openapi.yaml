@@ -1055,32 +1055,6 @@ paths:
         '200': { $ref: '#/components/responses/Head' }
         '500': { $ref: '#/components/responses/Head' }
         '503': { $ref: '#/components/responses/Head' }
-  /metrics:
-    parameters:
-      - $ref: '#/components/parameters/RequestId'
-    get:
-      operationId: metrics
-      summary: Get metrics for Prometheus
-      description: docs/observability.md lists them and the alerts on them.
-      tags: [operation]
-      security: []
-      responses:
-        '200':
-          description: Prometheus' text format, or OpenMetrics if the request asks for it.
-          headers:
-            X-Request-Id: { $ref: '#/components/headers/RequestId' }
-          content:
-            text/plain:
-              schema: { type: string }
-            application/openmetrics-text:
-              schema: { type: string }
-    head:
-      operationId: headMetrics
-      summary: As GET, without the body
-      tags: [operation]
-      security: []
-      responses:
-        '200': { $ref: '#/components/responses/Head' }
   /openapi.yaml:
     parameters:
       - $ref: '#/components/parameters/RequestId'

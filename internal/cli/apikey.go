@@ -9,7 +9,6 @@ import (
 
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/cli/terminal"
-	"github.com/payonce/payonce/internal/merchants"
 )
 
 func newAPIKey() *cobra.Command {
@@ -34,15 +33,17 @@ A merchant can have several keys, so you can rotate them without downtime.
 --may read allows reading. --may charge also allows creating, charging and
 cancelling orders. --may refund also allows refunds, refusals and stock changes.
 
-With --merchants, it warns on standard error if that file does not list the merchant.`,
+With --merchants, it refuses a merchant that could not charge, because the file lists only others.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := s.rejectUnlisted(merchant); err != nil {
+				return err
+			}
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
 				apiKey, err := apikeys.Create(cmd.Context(), conn, merchant, label, apikeys.Permission(may))
 				if err != nil {
 					return err
 				}
-				s.warnIfUnlisted(cmd, merchant)
 				return printResult(cmd, struct {
 					Key      string `json:"api_key"`
 					Merchant string `json:"merchant"`
@@ -59,19 +60,6 @@ With --merchants, it warns on standard error if that file does not list the merc
 	addFormatFlags(cmd)
 	_ = cmd.MarkFlagRequired("merchant")
 	return cmd
-}
-
-// warnIfUnlisted exposes a misspelled merchant. It writes to standard error, because the output is often a key file.
-func (s *settings) warnIfUnlisted(cmd *cobra.Command, merchant string) {
-	if s.merchantsFile == "" {
-		return
-	}
-	if isListed, err := merchants.IsListed(s.merchantsFile, merchant); err != nil {
-		cmd.PrintErrf("warning: cannot tell whether merchant %q is listed: %v\n", merchant, err)
-	} else if !isListed {
-		cmd.PrintErrf("warning: %s does not list merchant %q, so this key's payments go to the shared accounts. "+
-			"If the name is misspelled, revoke the key.\n", s.merchantsFile, merchant)
-	}
 }
 
 func newAPIKeyList() *cobra.Command {

@@ -71,7 +71,10 @@ func TestChecklistOfTheGuard(t *testing.T) {
 		}
 		listen, err := freeport.Address(t.Context())
 		require.NoError(t, err)
-		script = guidePrelude + openPages + strings.ReplaceAll(script, "127.0.0.1:8080", listen)
+		probes, err := freeport.Address(t.Context())
+		require.NoError(t, err)
+		script = guidePrelude + openPages +
+			strings.NewReplacer("127.0.0.1:8080", listen, "127.0.0.1:9465", probes).Replace(script)
 		shell := exec.CommandContext(t.Context(), "bash", "-c", script)
 		shell.Dir, shell.Env = folder, []string{
 			"PATH=" + filepath.Dir(program) + ":" + os.Getenv("PATH"), "PAYONCE_LISTEN=" + listen,
@@ -88,7 +91,7 @@ func TestChecklistOfTheGuard(t *testing.T) {
 		psql "$(cat service-url.txt)" -c "SELECT guard.claim('17', 'k', 'POST /pay', sha256(''), '1 ms')" \
 			-c 'SELECT * FROM guard.next_doubt()'
 		open_pages 'key?scope=17&key=k' upkeep
-		await 'curl -s "$PAYONCE_LISTEN/metrics" | grep "^payonce_keys_without_note_oldest_age_seconds .*[1-9]"'`)
+		await 'curl -s 127.0.0.1:9465/metrics | grep "^payonce_keys_without_note_oldest_age_seconds .*[1-9]"'`)
 	require.Contains(t, printed, "<h1>Key k</h1>")
 	require.Contains(t, printed, "role my_service")
 	require.NotRegexp(t, "grants|check_failed|installation_faulty", printed)

@@ -27,9 +27,9 @@ func newConsole() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "console",
 		Short: "Serve pages and metrics for the guard's keys, and purge them",
-		Long: `Serves the console's pages for keys at /console, with /metrics, /healthz and
-/readyz, and purges expired keys. It is for users of a package, the SQL functions
-or the proxy, and needs only the guard. Connect as the owner of schema guard.
+		Long: `Serves the console's pages for keys at /console, and purges expired keys. With
+--probe-listen, it serves /metrics there. It is for users of a package, the SQL
+functions or the proxy, and needs only the guard. Connect as the guard's owner.
 
 On a loopback address, it prints a password for this run if you set none.
 docs/charged-but-no-order.md has the procedure for keys in doubt.`,
@@ -46,6 +46,7 @@ docs/charged-but-no-order.md has the procedure for keys in doubt.`,
 	s.tlsFlags(flags)
 	s.accessFlags(flags)
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:8090", "address to serve on")
+	s.probeFlag(flags)
 	flags.DurationVar(&s.config.PurgeEvery, "purge-every", s.config.PurgeEvery,
 		"how often expired keys are purged where pg_cron does not; 0: never")
 	return cmd
@@ -73,10 +74,15 @@ func (s *settings) serveKeys(ctx context.Context, log *slog.Logger, ready func(a
 		return err
 	}
 	defer upkeep.Close()
-	handler, err := routeKeys(ctx, console.Options{Access: access, Pool: pages, Log: log}, upkeep)
+	handler, probes, err := routeKeys(ctx, console.Options{Access: access, Pool: pages, Log: log}, upkeep)
 	if err != nil {
 		return err
 	}
+	stopProbes, err := s.serveProbes(ctx, probes, log)
+	if err != nil {
+		return err
+	}
+	defer stopProbes()
 	listener, err := s.openListener(ctx, log)
 	if err != nil {
 		return err
@@ -110,19 +116,24 @@ func (s *settings) requireAccess() (access console.Access, login string, err err
 	return access, "Log in with your name and the password " + access.Password + "\n", nil
 }
 
-func routeKeys(ctx context.Context, options console.Options, upkeep *pgxpool.Pool) (http.Handler, error) {
+// routeKeys returns the handlers of --listen and of --probe-listen. Both have the health checks.
+func routeKeys(
+	ctx context.Context, options console.Options, upkeep *pgxpool.Pool,
+) (routes, probes *http.ServeMux, err error) {
 	options.KeysOnly, options.Respond = true, api.Stored
 	options.Metrics = metrics.New(upkeep, options.Log, guard.KeyMetrics, guard.DoubtMetrics)
 	pages, err := console.New(ctx, options)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	routes := http.NewServeMux()
+	routes, probes = http.NewServeMux(), http.NewServeMux()
 	routes.Handle("/", pages)
 	routes.Handle("GET /{$}", http.RedirectHandler(console.Root, http.StatusSeeOther))
-	routes.Handle("GET /metrics", options.Metrics.Handler())
-	routes.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
-	routes.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
+	routes.Handle("GET /healthz", probes)
+	routes.Handle("GET /readyz", probes)
+	probes.Handle("GET /metrics", options.Metrics.Handler())
+	probes.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
+	probes.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		bounded, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 		defer cancel()
 		if err := guard.Ready(bounded, upkeep); err != nil {
@@ -131,5 +142,5 @@ func routeKeys(ctx context.Context, options console.Options, upkeep *pgxpool.Poo
 		}
 		w.WriteHeader(http.StatusNoContent)
 	})
-	return routes, nil
+	return routes, probes, nil
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -29,11 +30,17 @@ func translateDatabaseURLs(flags *pflag.FlagSet) error {
 	return nil
 }
 
-// openDatabase returns the URL of the database to use and a function that
-// stops what was started for it.
+// errNoDatabase stops a real server without a URL. In a private database, no other server would see its keys.
+var errNoDatabase = errors.New("--database-url (PAYONCE_DATABASE_URL) is needed. Only `payonce dev` starts a " +
+	"private database; to keep using one, see docs/operations.md#leaving-a-private-database")
+
+// openDatabase returns the URL of a server's database, and a function that stops what was started for it.
 func (s *settings) openDatabase(ctx context.Context, log *slog.Logger) (string, func(), error) {
 	if s.databaseURL != "" {
 		return s.databaseURL, func() {}, nil
+	}
+	if !s.config.Simulated {
+		return "", nil, errNoDatabase
 	}
 	s.autoMigrate = true
 	private, err := localpg.Start(ctx, localpg.Options{DataDir: s.dataDir, Logger: log})
@@ -46,15 +53,6 @@ func (s *settings) openDatabase(ctx context.Context, log *slog.Logger) (string, 
 		}
 	}
 	return private.URL(), stop, nil
-}
-
-// warnOfPrivateDatabase warns a production server that has no database URL, because its keys would not be shared with any
-// other server.
-func (s *settings) warnOfPrivateDatabase(ctx context.Context, log *slog.Logger) {
-	if s.databaseURL == "" {
-		log.WarnContext(ctx, "PAYONCE_DATABASE_URL is not set: this server uses a private database. Other servers do not see its keys, and could charge again",
-			"folder", s.dataDir)
-	}
 }
 
 // findDatabase returns the URL for a command that starts no database itself.

@@ -95,6 +95,10 @@ func TestDeployedServersFitTheChecklist(t *testing.T) {
 			if isFile {
 				value = mounted[value]
 			}
+			if name == "PAYONCE_NUMBER_PREFIX" { // No manifest gives everybody the same one.
+				require.Empty(t, value)
+				continue
+			}
 			require.Equal(t, setting[2], value, name)
 		}
 	}

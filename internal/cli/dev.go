@@ -21,6 +21,7 @@ import (
 
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
+	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/pspsim"
 )
@@ -44,8 +45,8 @@ that it is empty, or that payonce dev used it first and payonce serve has not us
 		},
 	}
 	s.serverFlags(cmd.Flags())
-	s.config.AutoRefund, s.config.Simulated = true, true
-	cmd.Flags().Lookup("second-payment").DefValue = "refund"
+	s.config.Simulated = true
+	s.dataDirFlag(cmd.Flags())
 	cmd.Flags().StringVar(&s.simListen, "sim-listen", "127.0.0.1:9090", "address of the PSP simulator")
 	cmd.Flags().StringVar(&apiKey, "api-key", "sk_dev_payonce", "API key of merchant dev")
 	cmd.Flags().StringVar(&buyer, "buyer", string(pspsim.BuyerSoon), "how the simulated buyers behave: "+pspsim.BuyersHelp)
@@ -87,15 +88,11 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 	listWebhooks := os.Args[0] + " events list order-1"
 	if s.outboxURL == "" {
 		s.outboxURL = simulator + "/messages"
-		// The simulator checks no signature. A secret only keeps the server from warning that there is none.
 		s.outboxSecret = cmp.Or(s.outboxSecret, "whsec_"+rand.Text()+rand.Text())
 		listWebhooks = "curl -s " + s.outboxURL
 	}
 	environment := buildDevEnvironment(keys, simulator, server)
-	source, err := s.serverSource(lookupIn(environment))
-	if err != nil {
-		return err
-	}
+	source := merchants.Source{Env: lookupIn(environment)}
 	dev := simulated{Providers: environment, Merchants: map[string]map[string]string{}}
 	source.Simulated = func(merchant string) (_ providers.Environment, err error) {
 		if dev.Merchants[merchant] == nil {
@@ -103,7 +100,11 @@ func (s *settings) dev(ctx context.Context, apiKey string, buyer pspsim.Buyer, o
 		}
 		return lookupIn(dev.Merchants[merchant]), errors.Join(err, s.writeSimulated(dev))
 	}
-	return s.serve(ctx, source.Load, log, func(databaseURL, address string) error {
+	load, err := s.newLoader(source)
+	if err != nil {
+		return err
+	}
+	return s.serve(ctx, load, log, func(databaseURL, address string) error {
 		err := withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
 			return apikeys.Store(ctx, conn, apiKey, devMerchant, devKeyLabel)
 		})

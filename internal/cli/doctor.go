@@ -85,7 +85,6 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 		if err != nil || examined.HasNodeDown() {
 			return err
 		}
-		report.Findings = append(report.Findings, findUnsignedWebhooks(ctx, conn, set)...)
 		if s.merchantsFile == "" {
 			return nil
 		}
@@ -96,9 +95,7 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 		}
 		accounts, err := doctor.CheckAccounts(ctx, conn, set.Providers())
 		report = report.With(accounts)
-		unlisted, unchecked := doctor.CheckUnlisted(ctx, conn, set.Providers())
-		report.Findings = append(report.Findings, unlisted...)
-		return errors.Join(err, unchecked, set.CheckComplete(ctx, conn, nil))
+		return errors.Join(err, set.CheckComplete(ctx, conn, nil))
 	})
 	return report, err
 }
@@ -116,17 +113,13 @@ func printReport(out io.Writer, report doctor.Report, isComplete bool) error {
 	} else {
 		fmt.Fprintf(&text, "PostgreSQL %s, database %s, role %s: %d checks\n", report.Server, report.Database, report.Role, report.Checks)
 	}
-	verdict := "nothing has to be done"
 	for _, finding := range report.Findings {
-		if finding.Code == doctor.WebhooksUnsigned {
-			verdict = "nothing has to be done only if your shop is meant to get unsigned webhooks"
-		}
 		fmt.Fprintf(&text, "\n%s  %s: %s\n  why  %s\n  do   %s\n",
 			p.Paint(colours[finding.Severity], strings.ToUpper(string(finding.Severity))), finding.Code, finding.What,
 			terminal.WrapText(finding.Why, len("  why  "), columns), terminal.WrapText(finding.Do, len("  do   "), columns))
 	}
 	if isComplete && report.Healthy() {
-		fmt.Fprintf(&text, "\n%s\n", p.Paint(terminal.Green, verdict))
+		fmt.Fprintf(&text, "\n%s\n", p.Paint(terminal.Green, "nothing has to be done"))
 	}
 	_, err := io.WriteString(out, terminal.FitLines(out, text.String()))
 	return err

@@ -135,7 +135,7 @@ func TestFormatPrecedence(t *testing.T) {
 
 func TestHelpShowsTheSecondPaymentDefault(t *testing.T) {
 	t.Parallel()
-	for name, want := range map[string]string{"dev": "refund", "serve": "case"} {
+	for name, want := range map[string]string{"dev": "refund", "serve": "refund"} {
 		cmd, _, err := newRoot().Find([]string{name})
 		require.NoError(t, err)
 		require.Equal(t, want, cmd.Flag("second-payment").DefValue, name)

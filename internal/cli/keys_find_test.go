@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/server"
@@ -182,14 +183,16 @@ func TestConsoleCommand(t *testing.T) {
 	g.attempt("17", "expired", "POST /checkout", "", 201)
 	g.attempt("17", "noted", "POST /checkout", `{"order":1}`, 0)
 	g.letPass("3 days")
+	probes, err := freeport.Address(t.Context())
+	require.NoError(t, err)
 	start := func(url, listen string) (string, error) {
-		s := settings{databaseURL: url, listen: listen, config: server.DefaultConfig()}
+		s := settings{databaseURL: url, listen: listen, probeListen: probes, config: server.DefaultConfig()}
 		address, _, err := runUntilStopped(t, func(ctx context.Context, ready func(_, _ string) error) error {
 			return s.serveKeys(ctx, slog.New(slog.DiscardHandler), func(at, login string) error { return ready(login, at) })
 		})
 		return address, err
 	}
-	_, _, err := (&settings{listen: ":8090"}).requireAccess()
+	_, _, err = (&settings{listen: ":8090"}).requireAccess()
 	require.ErrorContains(t, err, consolePassword)
 	_, err = start(g.db.AppURL, "127.0.0.1:0")
 	require.ErrorContains(t, err, "permission denied")
@@ -197,10 +200,12 @@ func TestConsoleCommand(t *testing.T) {
 	require.NoError(t, err)
 	client := apiclient.Client{URL: address, HTTP: http.DefaultClient}
 	for path, want := range map[string]string{
-		"/": "Log in", "/console/keys?format=csv": "Log in", "/metrics": "\npayonce_notes_overdue 1\n",
+		"/": "Log in", "/console/keys?format=csv": "Log in",
 	} {
 		require.Contains(t, client.Send(t.Context(), http.MethodGet, path, "", "").Body, want)
 	}
+	require.Contains(t, get(t.Context(), "http://"+probes+"/metrics"), "\npayonce_notes_overdue 1\n")
+	require.NotContains(t, get(t.Context(), address+"/metrics"), "payonce_notes_overdue")
 	require.Equal(t, http.StatusNoContent, client.Send(t.Context(), http.MethodGet, "/readyz", "", "").Status)
 	require.Eventually(t, func() bool { return g.listStatuses() == "noted=0" }, time.Minute, 20*time.Millisecond)
 }

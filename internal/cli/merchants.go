@@ -2,43 +2,53 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/spf13/pflag"
 
-	"github.com/payonce/payonce/internal/config/secret"
 	"github.com/payonce/payonce/internal/doctor"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/outbox"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers"
 )
 
-// merchantLoader reads the configuration of all merchants.
-type merchantLoader func() (merchants.Set, error)
+// merchantLoader reads the configuration of all merchants. sharedPrefix is nil until the database has been read.
+type merchantLoader func(sharedPrefix *string) (merchants.Set, error)
 
 func (s *settings) merchantsFlag(flags *pflag.FlagSet) {
 	flags.StringVar(&s.merchantsFile, "merchants", "",
 		"YAML file of merchants with their own provider accounts and webhook endpoint; a server reloads it on SIGHUP (docs/merchants.md)")
 }
 
-// serverSource returns the source from which a server loads its merchants.
-func (s *settings) serverSource(env providers.Environment) (source merchants.Source, err error) {
-	source = merchants.Source{Path: s.merchantsFile, Env: env, Client: s.config.Tracing.Client(), NumberPrefix: &s.config.NumberPrefix}
+// newLoader returns the loader of a server's merchants. It completes the given source from the flags.
+func (s *settings) newLoader(source merchants.Source) (_ merchantLoader, err error) {
+	source.Path, source.Client = s.merchantsFile, s.config.Tracing.Client()
 	if s.outboxURL != "" {
 		if source.Webhook, err = outbox.NewReceiver(s.outboxURL, s.outboxSecret); err != nil {
-			return source, fmt.Errorf("--outbox-url, --outbox-secret: %w", err)
+			return nil, fmt.Errorf("--outbox-url, --outbox-secret (PAYONCE_OUTBOX_SECRET): %w", err)
 		}
 	}
-	return source, nil
+	return func(sharedPrefix *string) (merchants.Set, error) {
+		source.NumberPrefix = sharedPrefix
+		return source.Load()
+	}, nil
+}
+
+// rejectUnlisted refuses a merchant if the merchants file lists only others.
+func (s *settings) rejectUnlisted(merchant string) error {
+	if s.merchantsFile == "" {
+		return nil
+	}
+	names, err := merchants.ListNames(s.merchantsFile)
+	if len(names) > 0 && !slices.Contains(names, merchant) {
+		return fmt.Errorf("%s does not list merchant %q, so it could not charge", s.merchantsFile, merchant)
+	}
+	return err
 }
 
 // loadMerchants reads the merchants' configuration for a command. If payonce dev serves this database, the merchants
@@ -57,59 +67,28 @@ func lookupIn(variables map[string]string) providers.Environment {
 }
 
 // watchAccounts logs a warning if an unresolved payment needs a provider account that is not configured. It also warns
-// of unlisted merchants, unsigned merchant webhooks and expiring certificates.
+// of expiring certificates.
 func watchAccounts(ctx context.Context, db guard.DB, set merchants.Set, log *slog.Logger) {
 	report, err := doctor.CheckAccounts(ctx, db, set.Providers())
-	unlisted, unchecked := doctor.CheckUnlisted(ctx, db, set.Providers())
-	if err = errors.Join(err, unchecked); err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil {
 		log.WarnContext(ctx, "could not check the provider accounts", "error", err)
-	}
-	for _, finding := range unlisted {
-		log.WarnContext(ctx, "unlisted merchants are paid through the shared accounts", "detail", finding.What)
 	}
 	for _, finding := range report.Findings {
 		log.WarnContext(ctx, "a provider account is missing", "detail", finding.What)
 	}
 	var watching sync.WaitGroup
 	for name, merchant := range set {
-		switch {
-		case !merchant.Webhook.Unsigned():
-		case name == "":
-			log.WarnContext(ctx, "webhooks are not signed: set --outbox-secret or PAYONCE_OUTBOX_SECRET")
-		default:
-			log.WarnContext(ctx, "webhooks are not signed: set webhook.secret_file", "merchant", name)
-		}
 		watching.Go(func() { doctor.WatchCertificates(ctx, merchant.Providers, log.With("account", name)) })
 	}
 	watching.Wait()
 }
 
-// findUnsignedWebhooks returns a finding for each webhook endpoint without a secret: that of the server that started
-// last or of this environment, and those of the listed merchants.
-func findUnsignedWebhooks(ctx context.Context, db guard.DB, set merchants.Set) (found []doctor.Finding) {
-	// The files are not opened, because the doctor may run as a user who cannot read them.
-	isSet := func(name string) bool {
-		return strings.TrimSpace(os.Getenv(name)+os.Getenv(name+secret.FileSuffix)) != ""
-	}
-	stored, _ := payments.ReadPolicy(ctx, db) // a database with only the guard has none; other checks report errors
-	if stored.UnsignedWebhooks || isSet("PAYONCE_OUTBOX_URL") && !isSet("PAYONCE_OUTBOX_SECRET") {
-		found = append(found, doctor.DescribeUnsigned(""))
-	}
-	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if set[name].Webhook.Unsigned() {
-			found = append(found, doctor.DescribeUnsigned(name))
-		}
-	}
-	return found
-}
-
 // reloader reloads a server's merchants file on SIGHUP.
 type reloader struct {
 	signals <-chan os.Signal
-	load    merchantLoader
-	db      guard.DB
-	// apply makes the server handle requests with the reloaded merchants.
-	apply func(merchants.Set)
+	load    func() (merchants.Set, error)
+	// apply makes the server handle requests with the reloaded merchants, unless it refuses them.
+	apply func(ctx context.Context, set, previous merchants.Set) error
 	// jobs run in the background. After each reload, they are restarted with the new merchants.
 	jobs []func(context.Context, merchants.Set)
 	log  *slog.Logger
@@ -140,13 +119,12 @@ func (r reloader) awaitReload(ctx context.Context, old merchants.Set) merchants.
 		}
 		set, err := r.load()
 		if err == nil {
-			err = set.CheckComplete(ctx, r.db, old)
+			err = r.apply(ctx, set, old)
 		}
 		if err != nil {
 			r.log.ErrorContext(ctx, "merchants file refused; the previous settings stay in use", "error", err)
 			continue
 		}
-		r.apply(set)
 		r.log.InfoContext(ctx, "merchants file reloaded", "merchants", len(set)-1)
 		return set
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,19 +16,23 @@ import (
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 func sharedOnly(all []psp.Provider) merchantLoader {
-	return func() (merchants.Set, error) { return merchants.Set{"": {Providers: all}}, nil }
+	return func(*string) (merchants.Set, error) { return merchants.Set{"": {Providers: all}}, nil }
 }
 
 func writeMerchants(t *testing.T, path string, names ...string) {
 	t.Helper()
 	lines := []string{"merchants:"}
 	for _, name := range names {
-		lines = append(lines, "  "+name+`: {webhook: {url: "http://shop.invalid"}, providers: {stripe: {secret_key: sk_test_`+name+", webhook_secret: whsec_a}}}")
+		lines = append(lines, "  "+name+`: {webhook: {url: "http://shop.invalid", secret: `+demoenv.WebhookSecret+
+			"}, providers: {stripe: {secret_key: sk_test_"+name+", webhook_secret: whsec_a}}}")
 	}
 	require.NoError(t, os.WriteFile(path, []byte(strings.Join(lines, "\n")), 0o600))
 }
@@ -42,17 +47,18 @@ func (l logChannel) Write(line []byte) (int, error) {
 // This test is not parallel, because it sends SIGHUP to the whole test process.
 func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	s := settings{merchantsFile: filepath.Join(t.TempDir(), "merchants.yaml")}
-	source, err := s.serverSource(lookupIn(nil))
+	load, err := s.newLoader(merchants.Source{Env: lookupIn(nil)})
 	require.NoError(t, err)
 	db := pgtest.New(t)
 	owner := db.Conn(t)
 	require.NoError(t, apikeys.Store(t.Context(), owner, "sk_test_of_cafe", "cafe", ""))
 	signals, stop := notifyHangups()
 	defer stop()
-	log, applied, started := make(logChannel, 10), make(chan merchants.Set, 10), make(chan merchants.Set, 10)
+	log, started := make(logChannel, 10), make(chan merchants.Set, 10)
+	served, _ := servertest.New(t, db.AppURL, nil, server.DefaultConfig(), slog.New(slog.DiscardHandler))
 	go reloader{
-		db:      db.AppConn(t),
-		signals: signals, load: source.Load, log: slog.New(slog.NewTextHandler(log, nil)), apply: func(set merchants.Set) { applied <- set },
+		signals: signals, log: slog.New(slog.NewTextHandler(log, nil)), apply: served.Reload,
+		load: func() (merchants.Set, error) { return load(nil) },
 		jobs: []func(context.Context, merchants.Set){func(_ context.Context, set merchants.Set) { started <- set }},
 	}.run(t.Context(), nil)
 	require.Empty(t, <-started)
@@ -62,12 +68,12 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 		return <-log
 	}
 	require.Contains(t, reload("tea", "tea"), "line 3: merchants.tea: already defined in line 2")
-	require.Empty(t, applied)
+	require.Empty(t, served.Service.AccountOf("tea"))
 	require.Contains(t, reload("tea", "cafe"), "merchants=2")
-	require.Contains(t, <-applied, "cafe")
+	require.Equal(t, "cafe", served.Service.AccountOf("cafe"))
 	require.Contains(t, <-started, "cafe")
 	require.Contains(t, reload("tea", "Cafe"), "still has an API key")
-	require.Empty(t, applied)
+	require.Equal(t, "cafe", served.Service.AccountOf("cafe"))
 
 	// A restarted server does not remember the old merchants file, so CheckComplete looks at the orders instead. An
 	// order has listed = true if its merchant was in the file when the order was created. The server refuses to start
@@ -77,7 +83,7 @@ func TestSIGHUPReloadsOnlyAValidFile(t *testing.T) {
 	run(t, owner, `INSERT INTO payments.orders (merchant, order_id, listed, amount, currency, status, created_at, updated_at)
 		VALUES ('cafe', '1001', true, 100, 'CNY', 'pending', now(), now())`)
 	restarted := parseServerFlags(t, "--database-url", db.AppURL)
-	require.ErrorContains(t, restarted.serve(t.Context(), sharedOnly(nil), slog.New(slog.DiscardHandler), nil), `merchant "cafe" was listed`)
+	require.ErrorContains(t, restarted.serve(t.Context(), sharedOnly(nil), slog.New(slog.DiscardHandler), nil), `merchant "cafe" still`)
 	run(t, owner, "UPDATE payments.api_keys SET revoked_at = now()")
 	require.Contains(t, reload("tea"), "merchants=1")
 }
@@ -138,4 +144,34 @@ func TestCommandsKnowTheMerchant(t *testing.T) {
 		require.Equal(t, c.code, code, "%s: %s", c.line, text)
 		require.Regexp(t, c.want, text, c.line)
 	}
+}
+
+func TestOnlyListedMerchantsCharge(t *testing.T) {
+	t.Parallel()
+	s, file := newShop(t, pspsim.BuyerAtOnce), filepath.Join(t.TempDir(), "merchants.yaml")
+	writeMerchants(t, file, "Shop")
+	stop, err := s.serve("--merchants", file)
+	require.NoError(t, err)
+	require.Contains(t, s.expect(http.StatusBadRequest, "/v1/charges", "1", cardCharge("order1")),
+		"merchant shop is not in the merchants file")
+	require.Empty(t, s.simulator.Ledger())
+	require.NoError(t, stop())
+	for merchant, want := range map[string]int{"Shop": 0, "shop": exitFailed} {
+		text, code := command(t, "", "apikey", "create", "--database-url", s.db.URL, "--merchants", file,
+			"--merchant", merchant)
+		require.Equal(t, want, code, text)
+	}
+
+	// A merchant that has been paid through the shared accounts would stop selling, so the server does not start.
+	stop, err = s.serve()
+	require.NoError(t, err)
+	s.expect(http.StatusCreated, "/v1/charges", "1", cardCharge("order1"))
+	require.NoError(t, stop())
+	_, err = s.serve("--merchants", file)
+	require.ErrorContains(t, err, "list it and set its stock again")
+	writeMerchants(t, file, "Shop", "shop")
+	_, err = s.serve("--merchants", file)
+	require.NoError(t, err)
+	s.expect(http.StatusCreated, "/v1/charges", "1", cardCharge("order1"))
+	require.Equal(t, 1, s.countLedger("charge"))
 }

@@ -41,7 +41,7 @@ func TestServeIsTraced(t *testing.T) {
 	defer collector.Close()
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", collector.URL)
 	log := slog.New(slog.DiscardHandler)
-	s := parseServerFlags(t, "--database-url", pgtest.New(t).URL)
+	s := parseServerFlags(t, "--database-url", pgtest.New(t).URL, "--number-prefix", "none")
 	stopTracing, err := s.startTracing(t.Context(), log)
 	require.NoError(t, err)
 	keys := psptest.Keys(t)
@@ -67,7 +67,6 @@ func TestServeIsTraced(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.Equal(t, `{"status":"ok"}`, get(t.Context(), "http://"+address+"/healthz"))
-	require.Contains(t, get(t.Context(), "http://"+address+"/metrics"), "payonce_build_info")
 	got := apiclient.Client{URL: "http://" + address, APIKey: "sk_test"}.Post(ctx, "/v1/charges", "pay-1",
 		`{"order_id":"order-1","provider":"alipay","amount":1000,"currency":"CNY","subject":"Tea"}`)
 	require.Equal(t, http.StatusCreated, got.Status, got)
@@ -82,7 +81,7 @@ func TestServeIsTraced(t *testing.T) {
 	} {
 		require.Contains(t, received.String(), name)
 	}
-	for _, path := range []string{"/healthz", "/metrics", "sk_test", "pay-1", "Tea"} {
+	for _, path := range []string{"/healthz", "sk_test", "pay-1", "Tea"} {
 		require.NotContains(t, received.String(), path)
 	}
 }

@@ -105,12 +105,19 @@ func TestServeRecordsItsPolicy(t *testing.T) {
 	require.NoError(t, err)
 	stored, err := payments.ReadPolicy(t.Context(), s.db.AppConn(t))
 	require.NoError(t, err)
-	require.Equal(t, payments.StoredPolicy{Policy: payments.DefaultConfig().Policy, Recorded: true}, stored)
+	want := payments.StoredPolicy{Policy: payments.DefaultConfig().Policy, Recorded: true}
+	want.AccountPrefixes = map[string]string{"": ""}
+	require.Equal(t, want, stored)
 
-	_, err = s.serve("--number-prefix", "t", "--second-payment", "refund", "--key-ttl", "168h", "--checkout-time", "0")
+	// A server without the flags keeps what they chose, except the limits of its own requests.
+	_, err = s.serve("--number-prefix", "t", "--second-payment", "case", "--key-ttl", "168h", "--event-ttl", "1000h",
+		"--checkout-time", "0", "--lease", "2m")
 	require.NoError(t, err)
-	require.JSONEq(t, `{"lease_ns": 60e9, "key_ttl_ns": 604800e9, "event_ttl_ns": 2592000e9, "provider_deadline_ns": 30e9, "checkout_time_ns": 0,
-		"number_prefix": "t", "auto_refund": true, "simulated": false}`, one(t, s.db.Conn(t), "SELECT policy::text FROM payments.installation"))
+	_, err = s.serveOnly()
+	require.NoError(t, err)
+	require.JSONEq(t, `{"lease_ns": 60e9, "key_ttl_ns": 604800e9, "event_ttl_ns": 3600000e9, "provider_deadline_ns": 30e9,
+		"checkout_time_ns": 0, "number_prefix": "t", "account_prefixes": {"": "t"}, "auto_refund": false,
+		"simulated": false}`, one(t, s.db.Conn(t), "SELECT policy::text FROM payments.installation"))
 }
 
 func TestAnInvalidPrefixIsRejectedUnlessItIsInUse(t *testing.T) {

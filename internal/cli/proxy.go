@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -30,7 +29,6 @@ type proxySettings struct {
 
 	upstream    string
 	routes      string
-	probeListen string
 	connections proxy.Connections
 }
 
@@ -53,7 +51,6 @@ service, each retry gets the stored response. docs/proxy.md has the routes file.
 			}
 			defer stopTracing()
 			go proxy.LimitHeap(cmd.Context())
-			s.warnOfPrivateDatabase(cmd.Context(), log)
 			return s.proxy(cmd.Context(), log, nil)
 		},
 	}
@@ -63,12 +60,11 @@ service, each retry gets the stored response. docs/proxy.md has the routes file.
 }
 
 func (s *proxySettings) proxyFlags(flags *pflag.FlagSet) {
-	s.databaseFlags(flags)
+	s.databaseURLFlag(flags)
 	s.listenerFlags(flags)
 	s.tlsFlags(flags)
 	flags.StringVar(&s.upstream, "upstream", "", "URL of the service; a path in it is put before every path")
 	flags.StringVar(&s.routes, "routes", "", "routes file, with at least service and defaults.scope; required")
-	flags.StringVar(&s.probeListen, "probe-listen", "", "address of /healthz, /readyz and /metrics; empty: none")
 	limits := proxy.DefaultConnections()
 	flags.DurationVar(&s.connections.Dial, "upstream-dial", limits.Dial, "timeout for connecting to the service")
 	flags.DurationVar(&s.connections.Idle, "upstream-idle", limits.Idle,
@@ -203,22 +199,4 @@ func (s *proxySettings) readRoutes() (proxy.Config, error) {
 		return proxy.Config{}, fmt.Errorf("%s: %w", s.routes, err)
 	}
 	return config, nil
-}
-
-// serveProbes serves /healthz, /readyz and /metrics on --probe-listen, until the returned function is called.
-func (s *proxySettings) serveProbes(ctx context.Context, handler http.Handler, log *slog.Logger) (func(), error) {
-	if s.probeListen == "" {
-		return func() {}, nil
-	}
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", s.probeListen)
-	if err != nil {
-		return nil, fmt.Errorf("listen for probes: %w (choose another address with --probe-listen)", err)
-	}
-	server := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second}
-	go func() {
-		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			log.ErrorContext(ctx, "the probe server stopped", "error", err)
-		}
-	}()
-	return func() { _ = server.Close() }, nil
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -96,7 +95,7 @@ func (s *settings) prefixFlag(flags *pflag.FlagSet) {
 }
 
 func (s *settings) applyPrefix(policy *payments.Policy) {
-	policy.NumberPrefix = cmp.Or(s.config.NumberPrefix, policy.NumberPrefix)
+	policy.NumberPrefix = choosePrefix(s.config.NumberPrefix, policy.NumberPrefix)
 }
 
 // newWarningLog returns a logger for commands, which prints only warnings and errors.

@@ -28,7 +28,10 @@ func newServe() *cobra.Command {
 		Long: `Serves the payment API and receives provider webhooks.
 
 Environment variables enable each provider; docs/psp lists them.
-Run payonce migrate first.`,
+Run payonce migrate first.
+
+The database stores --number-prefix, --second-payment, --checkout-time, --key-ttl
+and --event-ttl. A server without one of these flags uses the stored value.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			log := newLog()
@@ -37,12 +40,11 @@ Run payonce migrate first.`,
 				return err
 			}
 			defer stopTracing()
-			source, err := s.serverSource(os.Getenv)
+			load, err := s.newLoader(merchants.Source{Env: os.Getenv})
 			if err != nil {
 				return err
 			}
-			s.warnOfPrivateDatabase(cmd.Context(), log)
-			return s.serve(cmd.Context(), source.Load, log, nil)
+			return s.serve(cmd.Context(), load, log, nil)
 		},
 	}
 	s.serverFlags(cmd.Flags())
@@ -59,8 +61,7 @@ func (s *settings) serve(
 	if err := s.config.Validate(); err != nil {
 		return err
 	}
-	set, err := load()
-	if err != nil {
+	if _, err := load(nil); err != nil { // so that a wrong setting is reported without a database
 		return err
 	}
 	url, stopDatabase, err := s.openDatabase(ctx, log)
@@ -81,15 +82,28 @@ func (s *settings) serve(
 		return err
 	}
 	defer pool.Close()
+	if err := s.inheritPolicy(ctx, pool); err != nil {
+		return err
+	}
+	loadAll := func() (merchants.Set, error) { return load(&s.config.NumberPrefix) }
+	set, err := loadAll()
+	if err != nil {
+		return err
+	}
 	served, err := server.New(ctx, pool, set, s.config, log)
 	if err != nil {
 		return err
 	}
-	handler, closeConsole, err := s.withConsole(ctx, s.config.Tracing.Handler(served.API, "/healthz", "/readyz", "/metrics"), url, served)
+	handler, closeConsole, err := s.withConsole(ctx, s.config.Tracing.Handler(served.API, "/healthz", "/readyz"), url, served)
 	if err != nil {
 		return err
 	}
 	defer closeConsole()
+	stopProbes, err := s.serveProbes(ctx, served.API.Probes(), log)
+	if err != nil {
+		return err
+	}
+	defer stopProbes()
 	listener, err := s.openListener(ctx, log)
 	if err != nil {
 		return fmt.Errorf("serve the API: %w", err)
@@ -109,7 +123,7 @@ func (s *settings) serve(
 		running.Go(func() { logHangups(background, hangups, log) })
 	}
 	reloading := reloader{
-		signals: reloads, load: load, db: pool, log: log, apply: served.SetMerchants,
+		signals: reloads, load: loadAll, log: log, apply: served.Reload,
 		jobs: []func(context.Context, merchants.Set){
 			func(ctx context.Context, _ merchants.Set) { reconciliation.Run(ctx, served.Books(), log) },
 			func(ctx context.Context, set merchants.Set) { watchAccounts(ctx, pool, set, log) },

@@ -96,6 +96,8 @@ type silent struct {
 
 func (s silent) Name() string { return "alipay" }
 
+func (silent) Numbers(string) psp.Numbers { return psp.Numbers{} }
+
 func (silent) Policy() psp.Policy { return psp.Policy{} }
 
 func (s silent) Query(ctx context.Context, _ psp.Trade) psp.Result {

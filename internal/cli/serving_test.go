@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
+	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
@@ -62,14 +63,21 @@ func runUntilStopped(t *testing.T, run func(context.Context, func(_, address str
 	}
 }
 
-// serve runs payonce serve with these flags in this process.
+// serve runs payonce serve in this process, with these flags and the one that a new database requires.
 func (s *shop) serve(args ...string) (stop func() error, err error) {
+	return s.serveOnly(append([]string{"--number-prefix", "none"}, args...)...)
+}
+
+// serveOnly is like serve, but adds no --number-prefix.
+func (s *shop) serveOnly(args ...string) (stop func() error, err error) {
 	settings := parseServerFlags(s.t, append([]string{"--database-url", s.db.AppURL}, args...)...)
-	source, err := settings.serverSource(lookupIn(s.providers))
-	require.NoError(s.t, err)
+	load, err := settings.newLoader(merchants.Source{Env: lookupIn(s.providers)})
+	if err != nil {
+		return nil, err
+	}
 	log := slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	s.address, stop, err = runUntilStopped(s.t, func(ctx context.Context, ready func(_, _ string) error) error {
-		return settings.serve(ctx, source.Load, log, ready)
+		return settings.serve(ctx, load, log, ready)
 	})
 	return stop, err
 }

@@ -25,6 +25,7 @@ type settings struct {
 	autoMigrate   bool
 	fresh         bool
 	listen        string
+	probeListen   string
 	tlsCert       string
 	tlsKey        string
 	simListen     string
@@ -33,18 +34,30 @@ type settings struct {
 	console       consoleSettings
 	merchantsFile string
 	config        server.Config
+	// isGiven reports whether the command line or the environment has set one of a server's flags.
+	isGiven func(flag string) bool
 }
 
+// databaseFlags are for a command that can also use the database of a running payonce dev.
 func (s *settings) databaseFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&s.databaseURL, "database-url", "",
-		"libpq URL of the database; empty: a private cluster in --data-dir, which dev, serve and proxy start and all others find running")
-	flags.StringVar(&s.dataDir, "data-dir", ".payonce", "folder of the private cluster and of development keys")
+	s.databaseURLFlag(flags)
+	s.dataDirFlag(flags)
+}
+
+func (s *settings) databaseURLFlag(flags *pflag.FlagSet) {
+	flags.StringVar(&s.databaseURL, "database-url", "", "libpq URL of the database")
 	markSecret(flags, "database-url")
+}
+
+func (s *settings) dataDirFlag(flags *pflag.FlagSet) {
+	flags.StringVar(&s.dataDir, "data-dir", ".payonce",
+		"folder of payonce dev's keys, and of its private database, which is used if there is no --database-url")
 }
 
 // listenerFlags adds the flags that serve and proxy share.
 func (s *settings) listenerFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&s.listen, "listen", "127.0.0.1:8080", "address to serve on")
+	s.probeFlag(flags)
 	s.config = server.DefaultConfig()
 	c := &s.config
 	flags.IntVar(&c.MaxConnections, "max-connections", c.MaxConnections, "maximum number of open connections; 0: no limit")
@@ -77,7 +90,8 @@ func (s *settings) openListener(ctx context.Context, log *slog.Logger) (net.List
 }
 
 func (s *settings) serverFlags(flags *pflag.FlagSet) {
-	s.databaseFlags(flags)
+	s.isGiven = flags.Changed
+	s.databaseURLFlag(flags)
 	s.listenerFlags(flags)
 	s.consoleFlags(flags)
 	s.merchantsFlag(flags)
@@ -93,11 +107,14 @@ func (s *settings) serverFlags(flags *pflag.FlagSet) {
 		"erase an order's metadata and subject this long after its last charge or refund, such as 4320h; at least 24h, 0: never")
 	flags.StringVar(&c.Fees, "fees", "", feesUsage)
 	flags.StringVar(&c.NumberPrefix, "number-prefix", "",
-		"up to 10 letters and digits that begin every merchant reference at the providers, such as t for a test system that shares the merchant account")
+		"up to 10 letters and digits that begin every merchant reference, or none if order IDs are unique on the "+
+			"provider account; a new database with Alipay, WeChat Pay or 2C2P needs it")
 	flags.Var(flagvalue.SecondPayment{Refund: &c.AutoRefund}, "second-payment",
 		"when a buyer pays an order that is already paid or closed: case (manual review) or refund (automatic refund)")
 	flags.StringVar(&s.outboxURL, "outbox-url", "", "URL of your shop that receives webhooks about paid orders, refunds and cases; empty: they wait in the database")
-	flags.StringVar(&s.outboxSecret, "outbox-secret", "", "whsec_… secret that signs these webhooks; give the new and the old one, separated by a space, while you replace it")
+	flags.StringVar(&s.outboxSecret, "outbox-secret", "",
+		"whsec_… secret that signs these webhooks, required with --outbox-url; "+
+			"give the new and the old one, separated by a space, while you replace it")
 	markSecret(flags, "outbox-url", "outbox-secret")
 }
 

@@ -1,11 +1,9 @@
 package cli
 
 import (
-	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -86,19 +84,6 @@ func TestAPoolerInBetweenIsNamed(t *testing.T) {
 	t.Parallel()
 	_, err := pgtest.Empty(t).Conn(t).Exec(t.Context(), "PREPARE s AS SELECT 1; PREPARE s AS SELECT 1")
 	require.ErrorContains(t, explainSQLError(newRoot(), err), "a transaction pooler such as PgBouncer is in between")
-}
-
-// Without a database URL, a server starts a private database. It must warn of that, because two such servers would not
-// see each other's idempotency keys.
-func TestServersWarnOfAPrivateDatabase(t *testing.T) {
-	t.Parallel()
-	var text strings.Builder
-	log := slog.New(slog.NewTextHandler(&text, nil))
-	(&settings{databaseURL: "postgres://127.0.0.1/payonce"}).warnOfPrivateDatabase(t.Context(), log)
-	require.Empty(t, text.String())
-	(&settings{}).warnOfPrivateDatabase(t.Context(), log)
-	require.Contains(t, text.String(), "level=WARN")
-	require.Contains(t, text.String(), "PAYONCE_DATABASE_URL is not set")
 }
 
 // This test is not parallel, because it sets environment variables.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,7 +33,8 @@ func TestAllWorkResumesAfterConnectionsGoSilent(t *testing.T) {
 	database.RawQuery = query.Encode()
 	endpoint := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	t.Cleanup(endpoint.Close)
-	_, err = s.serve("--database-url", database.String(), "--outbox-url", endpoint.URL, "--purge-every", "1s")
+	_, err = s.serve("--database-url", database.String(), "--purge-every", "1s",
+		"--outbox-url", endpoint.URL, "--outbox-secret", "whsec_"+strings.Repeat("abcd", 8))
 	require.NoError(t, err)
 	s.expect(http.StatusCreated, "/v1/charges", "polled", qrCharge("polled"))
 	s.expect(http.StatusCreated, "/v1/orders", "expiring", `{"order_id":"expiring","amount":1000,"currency":"CNY"}`)

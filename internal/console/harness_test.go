@@ -79,7 +79,7 @@ func setupSimulated(t *testing.T, access console.Access, db *pgtest.DB, options 
 	pages, err := served.NewConsole(ctx, db.Pool(t), access)
 	require.NoError(t, err)
 	serving := http.NewServeMux()
-	serving.Handle("/", served.API)
+	serving.Handle("/", servertest.AddMetrics(served.API, served))
 	serving.Handle(console.Root, pages)
 	serving.Handle(console.Root+"/", pages)
 	h.server.Config.Handler = serving

@@ -16,7 +16,6 @@ const (
 	FsyncOff             Code = "fsync_off"
 	FullPageWritesOff    Code = "full_page_writes_off"
 	StorageManaged       Code = "storage_managed"
-	CommitOff            Code = "synchronous_commit_off"
 	CommitNotReplicated  Code = "synchronous_commit_local"
 	StandbyAsynchronous  Code = "standby_asynchronous"
 	StandbyQuorum        Code = "standby_quorum"
@@ -67,10 +66,8 @@ const (
 	RecoveryOpen         Code = "recovery_open"
 	RecoveryOutstanding  Code = "recovery_outstanding"
 	ContinuitySurvives   Code = "continuity_survives"
-	PublicKeyValid       Code = "public_key_valid"
 	CountersBehind       Code = "counters_behind"
 	AccountMissing       Code = "account_missing"
-	WebhooksUnsigned     Code = "webhooks_unsigned"
 	ProviderUnreachable  Code = "provider_unreachable"
 	ProviderClock        Code = "provider_clock"
 	ProviderKey          Code = "provider_key"
@@ -86,10 +83,9 @@ const (
 
 	ProviderCertificateExpiring Code = "provider_certificate_expiring"
 
-	EncodingNotUTF8  Code = "encoding_not_utf8"
-	ConnectOpen      Code = "connect_open"
-	PurgeJobStalled  Code = "purge_job_stalled"
-	MerchantUnlisted Code = "merchant_unlisted"
+	EncodingNotUTF8 Code = "encoding_not_utf8"
+	ConnectOpen     Code = "connect_open"
+	PurgeJobStalled Code = "purge_job_stalled"
 )
 
 // explanation is what all findings with the same Code share: the severity, why it matters, and what to do.
@@ -114,9 +110,6 @@ var catalogue = map[Code]explanation{
 		"Set full_page_writes = on and reload, unless your file system never writes half a page."},
 	StorageManaged: {Note, "The storage of Aurora and Neon makes commits durable without fsync and full_page_writes, which cannot be set there.",
 		"Nothing."},
-	CommitOff: {Problem, "PostgreSQL reports success before the data is on disk. A crash loses the newest keys while their charges run, " +
-		"and a retry charges again.",
-		"Set synchronous_commit = on, for this server, database and role."},
 	CommitNotReplicated: {Problem, "There is a synchronous standby, but commits do not wait until it has stored them: " +
 		"a failover loses the newest keys, and a retry charges again.",
 		"Set synchronous_commit = on (or remote_apply), for this server, database and role."},
@@ -227,21 +220,10 @@ var catalogue = map[Code]explanation{
 	RefundsOverdue: {Warning, "The status of these refunds is not being queried.", startReconciler},
 	OutboxBacklog: {Warning, "Your shop gets no webhooks about paid orders, refunds and cases.",
 		"`payonce events list` shows the merchant and the last result. Configure an endpoint that returns 2xx, or poll /v1/events: docs/webhooks.md."},
-	PublicKeyValid: {Problem, "`payonce dev` has used this database. Its key is printed in the README, so anybody can charge, refund and change stock.",
-		"Revoke it: `payonce apikey revoke 037c6e29b03a4421`."},
 	CountersBehind: {Problem, "Logical replication does not copy sequences. New cases and statement imports fail, and so do the provider webhooks that would open a case.",
 		"Run `payonce migrate`, which advances the counters."},
 	AccountMissing: {Problem, "A charge or refund can be resolved only through the provider account that it was made with.",
 		"Configure that account again, and give `doctor` the same environment as `serve`: docs/merchants.md."},
-	MerchantUnlisted: {Note, "An unlisted merchant's payments go to the shared provider accounts, and its webhooks " +
-		"to --outbox-url. If its name is misspelled, another business gets its money.",
-		"Nothing, if that is intended. Otherwise revoke its keys with `payonce apikey revoke`, and create one with " +
-			"the name in the merchants file, in the same letter case: docs/merchants.md."},
-	// Unsigned webhooks are allowed, so this is a note. A warning would change the exit code that scripts rely on.
-	WebhooksUnsigned: {Note, "A shop that verifies signatures rejects every webhook, so paid orders may not ship. " +
-		"Any other shop cannot tell a forged webhook from a real one.",
-		"Make a secret with `echo whsec_$(openssl rand -base64 32)`, give it to the shop and to the setting that " +
-			"the finding names, and restart the servers: docs/webhooks.md."},
 	RefusalUnrefunded: {Warning, "The buyer of a refused order has neither the goods nor the money after an hour.",
 		"List the orders with `payonce orders list --state owed`. `payonce orders show` says what each waits for."},
 	ExtraUnrefunded: {Warning, "The provider has not accepted the refund of a second or late payment after an hour.",

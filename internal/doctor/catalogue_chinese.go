@@ -40,10 +40,6 @@ var chinese = map[Code]Translation{
 		"存储由平台管理", "Aurora 和 Neon 的存储不依赖 fsync 和 full_page_writes 即可持久保存提交，这两项设置也无法修改。",
 		"无需处理。",
 	},
-	CommitOff: {
-		"synchronous_commit 已关闭", "PostgreSQL 在数据落盘前就返回成功。崩溃会丢失正在扣款的最新幂等键，重试将再次扣款。",
-		"请为该服务器、数据库和角色设置 synchronous_commit = on。",
-	},
 	CommitNotReplicated: {
 		"提交不等待同步备库", "虽有同步备库，但提交不等待其写入完成：故障切换会丢失最新的幂等键，重试将再次扣款。",
 		"请为该服务器、数据库和角色设置 synchronous_commit = on（或 remote_apply）。",
@@ -165,10 +161,6 @@ var chinese = map[Code]Translation{
 		"编码不是 UTF8", "payonce 发送 UTF-8。含非 ASCII 文本的请求和渠道通知可能失败。",
 		"请从 URL、角色和数据库中去掉其他 client_encoding。若服务器编码不同，请将转储恢复到以 ENCODING 'UTF8' TEMPLATE template0 创建的数据库。",
 	},
-	MerchantUnlisted: {
-		"有商户不在商户文件中", "未列出商户的款项进入共用的渠道账户，其 webhook 发往 --outbox-url。若名称拼写有误，钱会进入其他商家的账户。",
-		"若确属有意，无需处理。否则请用 `payonce apikey revoke` 吊销其密钥，再按商户文件中的名称（区分大小写）创建：见 docs/merchants.md。",
-	},
 	GrantsTooWide: {
 		"角色的权限过大", "该角色的权限超出服务器所需：控制服务器的人可以释放幂等键使订单被再次扣款，或读取其他商户的响应。",
 		"请撤销（REVOKE）此处列出的权限，或以所有者身份运行 `payonce migrate` 重设权限。",
@@ -231,10 +223,6 @@ var chinese = map[Code]Translation{
 	OutboxBacklog: {
 		"商户 Webhook 积压", "您的店铺收不到订单支付、退款和待处理事项的通知。",
 		"`payonce events list` 会显示商户和最近的结果。请配置返回 2xx 的接收地址，或轮询 /v1/events：见 docs/webhooks.md。",
-	},
-	PublicKeyValid: {
-		"公开的开发密钥仍然有效", "`payonce dev` 使用过该数据库。其密钥印在 README 中，任何人都可以收款、退款和修改库存。",
-		"请吊销它：`payonce apikey revoke 037c6e29b03a4421`。",
 	},
 	CountersBehind: {
 		"自增计数器落后", "逻辑复制不会复制序列。新的事项和账单导入会失败，需要创建事项的渠道通知也会失败。",

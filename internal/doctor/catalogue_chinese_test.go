@@ -12,7 +12,7 @@ func TestEveryFindingOfTheConsoleIsInChineseWithTheSameCommands(t *testing.T) {
 	t.Parallel()
 	commands := regexp.MustCompile("`[^`]+`")
 	for _, code := range Codes() {
-		if code == AccountMissing || code == WebhooksUnsigned || strings.HasPrefix(string(code), "provider_") {
+		if code == AccountMissing || strings.HasPrefix(string(code), "provider_") {
 			continue
 		}
 		finding := code.newFinding("")

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"context"
-	"regexp"
 	"testing"
 	"time"
 
@@ -107,7 +106,6 @@ var inAnyDatabase = []proof{
 	{EncodingNotUTF8, sql(`SET client_encoding = 'SQL_ASCII'`)},
 	{SchemaMissing, sql(`DROP SCHEMA payments CASCADE; DROP SCHEMA guard CASCADE`)},
 	{SchemaOld, sql(`UPDATE public.payonce_schema_version SET version = 1`)},
-	{PublicKeyValid, sql(`SELECT payments.create_api_key(sha256('sk_dev_payonce'), 'dev')`)},
 	{CountersBehind, sql(`INSERT INTO payments.journal (entry_id, merchant, order_id, event, detail, at) OVERRIDING SYSTEM VALUE
 		VALUES (500, 'shop', 'o', 'order_created', '{}', now())`)},
 	{SchemaNew, sql(`UPDATE public.payonce_schema_version SET version = 1000`)},
@@ -189,10 +187,6 @@ var withPgCron = []proof{
 var ofTheServer = []proof{
 	{FsyncOff, setting("fsync", "off")},
 	{FullPageWritesOff, setting("full_page_writes", "off")},
-	{CommitOff, setting("synchronous_commit", "off")},
-	{CommitOff, thenAnew(here(`ALTER DATABASE %I SET synchronous_commit = OFF`))},
-	{CommitOff, sql(`ALTER ROLE payonce_app SET synchronous_commit = off`)},
-	{CommitOff, sql(here(`ALTER ROLE payonce_app IN DATABASE %I SET synchronous_commit = off`))},
 }
 
 func setting(name, value string) func(*testing.T, *pgx.Conn) *pgx.Conn {
@@ -295,7 +289,6 @@ var provenElsewhere = map[Code]string{
 	CitusLayout:          "TestOnlyTheGuardDistributed",
 	CitusNode:            "TestCrashesAndMovesUnderTraffic",
 	AccountMissing:       "TestMissingAccountIsFound",
-	WebhooksUnsigned:     "TestUnsignedWebhooksAreReported",
 	ServerUnsupported:    "TestServerVersion",
 	WALMinimal:           "TestWALLevel",
 	ClockSkew:            "TestClock",
@@ -324,7 +317,6 @@ var provenElsewhere = map[Code]string{
 	SnapshotOld: "TestOldSnapshots",
 
 	ConnectOpen: "TestNotesOnAWorkingDatabase", PurgeJobStalled: "TestNotesOnAWorkingDatabase",
-	MerchantUnlisted: "TestUnlistedMerchantsAreReported",
 
 	ProviderCertificateExpiring: "TestExpiringCertificateIsReported",
 }
@@ -349,18 +341,6 @@ func TestEveryFindingIsProven(t *testing.T) {
 		require.NotEmpty(t, e.do, code)
 	}
 	require.Empty(t, proven)
-}
-
-func TestThePublicKeyIsExpectedBesideDev(t *testing.T) {
-	t.Parallel()
-	conn := pgtest.New(t).Conn(t)
-	run(t, conn, `SELECT payments.create_api_key(sha256('sk_dev_payonce'), 'dev'), payments.record_policy('{"simulated": true}')`)
-	require.NotContains(t, codes(t, conn), PublicKeyValid)
-	run(t, conn, `SELECT payments.record_policy('{"simulated": false}')`)
-	require.Contains(t, codes(t, conn), PublicKeyValid)
-	keyID := regexp.MustCompile(`revoke ([0-9a-f]+)`).FindStringSubmatch(catalogue[PublicKeyValid].do)[1]
-	run(t, conn, "SELECT payments.revoke_api_key('"+keyID+"')")
-	require.NotContains(t, codes(t, conn), PublicKeyValid)
 }
 
 func TestAdviceWorksWithOnlyTheGuard(t *testing.T) {

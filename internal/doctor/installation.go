@@ -4,33 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
-
-	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/payments"
 )
-
-// CheckPublicKey returns a finding if this database accepts the default API key of `payonce dev`. That key is
-// published in the README, so anybody could use it.
-func CheckPublicKey(ctx context.Context, db guard.DB) ([]Finding, error) {
-	var valid bool
-	if err := db.QueryRow(ctx, `SELECT payments.has_public_key()`).Scan(&valid); err != nil {
-		return nil, fmt.Errorf("look for the public API key: %w", err)
-	}
-	if !valid {
-		return nil, nil
-	}
-	return []Finding{PublicKeyValid.newFinding("the API key sk_dev_payonce is valid in this database")}, nil
-}
-
-// checkAPIKeys runs CheckPublicKey, except on a development database. A database counts as such if `payonce dev` was
-// the last server to start on it.
-func checkAPIKeys(ctx context.Context, p *target) ([]Finding, error) {
-	stored, err := payments.ReadPolicy(ctx, p.conn)
-	if err != nil || stored.Simulated {
-		return nil, err
-	}
-	return CheckPublicKey(ctx, p.conn)
-}
 
 func checkCounters(ctx context.Context, p *target) ([]Finding, error) {
 	var tables []string

@@ -2,12 +2,10 @@ package doctor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
-	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/payonce/payonce/internal/guard"
@@ -70,35 +68,4 @@ func CheckAccounts(ctx context.Context, db guard.DB, accounts Accounts) (Report,
 			"merchant %s: %d unresolved charges or refunds need a %s account that is missing from %s", o.Merchant, o.Count, o.Provider, source))
 	}
 	return report, nil
-}
-
-// CheckUnlisted names the merchants that have a valid API key but are missing from the merchants file, if that lists
-// any. It finds none on the functions of a release before 0.10.0.
-func CheckUnlisted(ctx context.Context, db guard.DB, accounts Accounts) ([]Finding, error) {
-	listed := slices.DeleteFunc(slices.Collect(maps.Keys(accounts)), func(name string) bool { return name == "" })
-	if len(listed) == 0 {
-		return nil, nil
-	}
-	var names []string
-	err := db.QueryRow(ctx, `SELECT payments.list_unlisted_merchants(p_listed => $1::text[])`, listed).Scan(&names)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Code == "42883" { // undefined_function
-		return nil, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("list the unlisted merchants: %w", err)
-	}
-	if len(names) == 0 {
-		return nil, nil
-	}
-	return []Finding{MerchantUnlisted.newFinding("valid API keys belong to merchants that the file does not list: %q",
-		names)}, nil
-}
-
-// DescribeUnsigned returns the finding for a merchant whose webhook endpoint has no secret. The merchant "" stands for
-// all unlisted merchants.
-func DescribeUnsigned(merchant string) Finding {
-	if merchant == "" {
-		return WebhooksUnsigned.newFinding("--outbox-url has no --outbox-secret (PAYONCE_OUTBOX_SECRET)")
-	}
-	return WebhooksUnsigned.newFinding("merchant %s: the webhook has no secret_file or secret", merchant)
 }

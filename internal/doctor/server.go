@@ -81,11 +81,12 @@ SELECT pg_catalog.split_part(c.entry, '=', 2),
    AND (s.setdatabase = 0 OR d.datname = pg_catalog.current_database())
  ORDER BY 2`
 
-// checkSynchronousCommit checks the values of synchronous_commit:
+// checkSynchronousCommit finds the values of synchronous_commit that skip a synchronous standby. The SQL functions
+// raise the value off by themselves.
 // https://www.postgresql.org/docs/current/runtime-config-wal.html#GUC-SYNCHRONOUS-COMMIT
 func checkSynchronousCommit(ctx context.Context, p *target) ([]Finding, error) {
 	names, err := synchronousNames(ctx, p)
-	if err != nil {
+	if err != nil || names == "" {
 		return nil, err
 	}
 	rows, err := p.conn.Query(ctx, commitSettings)
@@ -95,14 +96,9 @@ func checkSynchronousCommit(ctx context.Context, p *target) ([]Finding, error) {
 	var found []Finding
 	var value, place string
 	_, err = pgx.ForEachRow(rows, []any{&value, &place}, func() error {
-		switch strings.ToLower(value) {
-		case "off", "false", "no", "0":
-			found = append(found, CommitOff.newFinding("synchronous_commit is off %s", place))
-		case "local", "remote_write":
-			if names != "" {
-				found = append(found, CommitNotReplicated.newFinding("synchronous_commit is %s %s, with synchronous_standby_names = %s",
-					value, place, names))
-			}
+		if value = strings.ToLower(value); value == "local" || value == "remote_write" {
+			found = append(found, CommitNotReplicated.newFinding(
+				"synchronous_commit is %s %s, with synchronous_standby_names = %s", value, place, names))
 		}
 		return nil
 	})

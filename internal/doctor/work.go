@@ -104,10 +104,11 @@ const backlogSQL = `
 SELECT w.number, w.since, extract(epoch FROM pg_catalog.clock_timestamp() - w.since)::pg_catalog.float8
   FROM payments.backlog() AS b
  CROSS JOIN payments.count_late_refusals() AS r
+ CROSS JOIN payments.count_late_extra_payments() AS e
  CROSS JOIN LATERAL (VALUES
        (1, b.due_charges, b.oldest_due_charge), (2, b.due_refunds, b.oldest_due_refund),
        (3, b.undelivered, b.oldest_effect), (4, b.open_cases, b.oldest_case),
-       (5, r.orders, r.oldest)) AS w (place, number, since)
+       (5, r.orders, r.oldest), (6, e.refunds, e.oldest)) AS w (place, number, since)
  ORDER BY w.place`
 
 func checkBacklog(ctx context.Context, p *target) ([]Finding, error) {
@@ -121,6 +122,7 @@ func checkBacklog(ctx context.Context, p *target) ([]Finding, error) {
 		{OutboxBacklog, "undelivered merchant webhooks: %d, the oldest since %s", dueWait},
 		{CasesOpen, "open cases: %d, the oldest since %s", 0},
 		{RefusalUnrefunded, "refused orders without a refund: %d, the oldest refused at %s", 0},
+		{ExtraUnrefunded, "extra payments without a refund: %d, the oldest since %s", 0},
 	}
 	rows, err := p.conn.Query(ctx, backlogSQL)
 	if err != nil {

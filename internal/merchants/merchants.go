@@ -30,7 +30,9 @@ var validName = regexp.MustCompile(`^\P{Cc}{1,255}$`)
 type Merchant struct {
 	Providers    []psp.Provider
 	NumberPrefix string
-	Webhook      outbox.Receiver
+	// LacksPrefix says that the configuration has neither a prefix nor payments.NoPrefix.
+	LacksPrefix bool
+	Webhook     outbox.Receiver
 }
 
 // Set maps each listed merchant's name to its configuration. The entry "" is shared by all
@@ -69,8 +71,8 @@ func (s Set) Providers() map[string][]psp.Provider {
 	return all
 }
 
-// CheckComplete returns an error if a merchant was removed from the merchants file but still has an API key. Without
-// this check, the merchant would count as unlisted, and its new payments would go to the shared provider accounts.
+// CheckComplete returns an error if a merchant with an API key needs an entry in the merchants file and has none: it
+// was listed before, or it has orders and the file lists other merchants.
 // previous is the Set that s is about to replace, or nil.
 func (s Set) CheckComplete(ctx context.Context, db guard.DB, previous Set) error {
 	var dropped []string
@@ -80,8 +82,8 @@ func (s Set) CheckComplete(ctx context.Context, db guard.DB, previous Set) error
 		return fmt.Errorf("check for missing merchants: %w", err)
 	}
 	if len(dropped) > 0 {
-		return fmt.Errorf("merchant %q was listed and still has an API key, so it would charge through the shared accounts: "+
-			"list it in the --merchants file, or revoke its keys first (%d missing in all)", dropped[0], len(dropped))
+		return fmt.Errorf("merchant %q still has an API key, but is missing from the --merchants file (%d missing in "+
+			"all): list it and set its stock again, or revoke its keys", dropped[0], len(dropped))
 	}
 	return nil
 }
@@ -153,7 +155,7 @@ func ListNames(path string) ([]string, error) {
 }
 
 func (s Source) loadMerchant(e entry, used prefixes) (Merchant, error) {
-	var m Merchant
+	m := Merchant{LacksPrefix: true}
 	if !validName.MatchString(e.key) || e.key == "webhook" {
 		return m, e.errorf(`a merchant's name has 1 to 255 characters and is not "webhook"`)
 	}
@@ -168,6 +170,7 @@ func (s Source) loadMerchant(e entry, used prefixes) (Merchant, error) {
 			if m.NumberPrefix, err = part.text(); !payments.IsValidPrefix(m.NumberPrefix) {
 				err = part.errorf("expected at most 10 ASCII letters and digits")
 			}
+			m.NumberPrefix, m.LacksPrefix = payments.ParsePrefix(m.NumberPrefix), m.NumberPrefix == ""
 		case "webhook":
 			m.Webhook, err = s.loadWebhook(part)
 		default:

@@ -184,7 +184,9 @@ func (d *Desk) EndRecovery(ctx context.Context) (verdict LossVerdict, err error)
 
 // SetAutomaticRecovery sets whether a detected crash, failover or restore opens a window.
 func (d *Desk) SetAutomaticRecovery(ctx context.Context, on bool) error {
-	update := fmt.Sprintf(`UPDATE payments.installation SET automatic_recovery = %t WHERE only_row RETURNING automatic_recovery`, on)
+	update := fmt.Sprintf(`UPDATE payments.installation SET automatic_recovery = %t
+ WHERE current_setting('synchronous_commit') <> 'off' OR set_config('synchronous_commit', 'on', true) = 'on'
+RETURNING automatic_recovery`, on)
 	_, err := d.pool.Exec(ctx, `SELECT payments.run_on_workers(p_query => $1, p_all => true)`, update)
 	if err == nil {
 		err = d.db.QueryRow(ctx, update).Scan(&on)

@@ -40,7 +40,7 @@ func newShops(t *testing.T) *shops {
 	t.Cleanup(app.Close)
 	s := &shops{t: t, db: db, owner: db.Pool(t), app: app, respond: func(outbox.Event) int { return http.StatusOK }}
 	s.sender = outbox.NewSender(app, outbox.Endpoints{
-		"": to(t, "http://shared.test", ""), "tea": to(t, "http://tea.test", ""), "polls": {},
+		"": to(t, "http://shared.test", newSecret), "tea": to(t, "http://tea.test", newSecret), "polls": {},
 	}, s, slog.New(slog.DiscardHandler))
 	return s
 }

@@ -160,7 +160,8 @@ func TestSlowReceiverGetsEachEffectOnce(t *testing.T) {
 		require.NoError(t, err)
 		t.Cleanup(pool.Close)
 		servers.Go(func() {
-			outbox.NewSender(pool, outbox.Endpoints{"": to(t, receiver.URL, "")}, nil, slog.New(slog.DiscardHandler)).Run(ctx)
+			endpoints := outbox.Endpoints{"": to(t, receiver.URL, newSecret)}
+			outbox.NewSender(pool, endpoints, nil, slog.New(slog.DiscardHandler)).Run(ctx)
 		})
 	}
 	require.Eventually(t, func() bool {
@@ -203,7 +204,7 @@ func TestRedirectOfTheReceiverIsNotFollowed(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var delivering sync.WaitGroup
 		delivering.Go(func() {
-			outbox.NewSender(pool, outbox.Endpoints{"": to(t, strings.Replace(address, "//", "//user:hush-password@", 1)+"/effects?token=hush-token", "")}, nil, slog.New(slog.NewJSONHandler(log, nil))).Run(ctx)
+			outbox.NewSender(pool, outbox.Endpoints{"": to(t, strings.Replace(address, "//", "//user:hush-password@", 1)+"/effects?token=hush-token", newSecret)}, nil, slog.New(slog.NewJSONHandler(log, nil))).Run(ctx)
 		})
 		require.Eventually(t, func() bool { return strings.Contains(log.String(), "delivery failed") }, time.Minute, 5*time.Millisecond)
 		cancel()
@@ -221,7 +222,9 @@ func TestReceiversThatAreRejected(t *testing.T) {
 		require.ErrorContains(t, err, "is not a URL such as", address)
 		require.NotContains(t, err.Error(), "hush")
 	}
-	for _, secret := range []string{"hush", "whsec_hush", "whsec_" + strings.Repeat("?", 40), newSecret + " " + newSecret[:20], newSecret[6:]} {
+	for _, secret := range []string{
+		"", " ", "hush", "whsec_hush", "whsec_" + strings.Repeat("?", 40), newSecret + " " + newSecret[:20], newSecret[6:],
+	} {
 		_, err := outbox.NewReceiver("https://shop.example.com", secret)
 		require.ErrorContains(t, err, "openssl rand", secret)
 		require.NotContains(t, err.Error(), "hush")

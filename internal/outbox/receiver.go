@@ -23,27 +23,27 @@ type Receiver struct {
 }
 
 // NewReceiver creates a Receiver for a URL. The argument secrets is a space-separated list of signing secrets: usually
-// one, or two during a rotation. If it is empty, webhooks are unsigned. The returned error never contains the URL or a
-// secret.
+// one, or two during a rotation. The returned error never contains the URL or a secret.
 func NewReceiver(address, secrets string) (Receiver, error) {
 	parsed, err := url.Parse(address)
 	if err != nil || (parsed.Scheme != "http" && parsed.Scheme != "https") || parsed.Host == "" {
 		return Receiver{}, errors.New("the address is not a URL such as https://shop.example.com/payonce")
 	}
+	const advice = "make one with `echo whsec_$(openssl rand -base64 32)`"
+	if strings.TrimSpace(secrets) == "" {
+		return Receiver{}, errors.New("webhooks need a secret that signs them: " + advice)
+	}
 	receiver := Receiver{address: address}
 	for n, secret := range strings.Fields(secrets) {
 		signer, err := standardwebhooks.NewWebhook(secret)
 		if err != nil || !strings.HasPrefix(secret, "whsec_") || len(secret) < minSecret {
-			return Receiver{}, fmt.Errorf("secret %d is not whsec_ and the base64 of at least 24 random bytes: "+
-				"make one with `echo whsec_$(openssl rand -base64 32)`", n+1)
+			return Receiver{}, fmt.Errorf("secret %d is not whsec_ and the base64 of at least 24 random bytes: %s",
+				n+1, advice)
 		}
 		receiver.signers = append(receiver.signers, signer)
 	}
 	return receiver, nil
 }
-
-// Unsigned reports whether the receiver gets webhooks without a signature.
-func (r Receiver) Unsigned() bool { return r.address != "" && len(r.signers) == 0 }
 
 // minSecret is the length of the shortest secret that Standard Webhooks allows: "whsec_" plus 24 bytes in base64.
 const minSecret = len("whsec_") + 32
@@ -77,9 +77,6 @@ func (r Receiver) post(ctx context.Context, client *http.Client, event Event) (i
 
 // sign adds the Standard Webhooks headers. It escapes periods in the ID, because a period separates the signed parts.
 func (r Receiver) sign(header http.Header, id string, body []byte) error {
-	if len(r.signers) == 0 {
-		return nil
-	}
 	id, now := strings.ReplaceAll(id, ".", "%2E"), time.Now()
 	signatures := make([]string, len(r.signers))
 	for n, signer := range r.signers {

@@ -18,7 +18,7 @@ import (
 )
 
 // Policy holds the settings that decide what happens to money. A server stores its Policy in the database, so that CLI
-// commands use the same settings. It is stored as JSON, so the JSON names must not change.
+// commands and later servers use the same settings. It is stored as JSON, so the JSON names must not change.
 type Policy struct {
 	// Lease is how long a claim is held. It must exceed Deadline.
 	Lease time.Duration `json:"lease_ns"`
@@ -34,13 +34,16 @@ type Policy struct {
 	// NumberPrefix is put in front of each reference on the shared provider accounts. It keeps the references distinct
 	// from those of other systems that use the same accounts.
 	NumberPrefix string `json:"number_prefix"`
+	// AccountPrefixes has the prefix that was chosen for each account, by the account's name. It is nil in a policy
+	// that was stored before prefixes had to be chosen.
+	AccountPrefixes map[string]string `json:"account_prefixes,omitzero"`
+	// OriginalPrefixes has, in a detached copy, the AccountPrefixes of its original.
+	OriginalPrefixes map[string]string `json:"original_prefixes,omitzero"`
 	// AutoRefund makes payonce refund a payment that arrives for an order that is already paid or closed. If it is
 	// false, such a payment opens a case.
 	AutoRefund bool `json:"auto_refund"`
 	// Simulated says that the providers are the simulator of payonce dev, so no real money moves.
 	Simulated bool `json:"simulated"`
-	// UnsignedWebhooks says that the server has --outbox-url without --outbox-secret. Only the doctor reads it.
-	UnsignedWebhooks bool `json:"unsigned_webhooks,omitempty"`
 }
 
 // Config configures a Service. Start from DefaultConfig.
@@ -49,7 +52,7 @@ type Config struct {
 
 	// BatchSize is the maximum number of database calls that are combined into one transaction.
 	BatchSize int
-	// ListedOnly refuses charges from merchants that are not in the merchants file. It is meant for Citus, which
+	// ListedOnly refuses charges from unlisted merchants even if no merchant is listed. It is meant for Citus, which
 	// enforces unique references only within one merchant. Unlisted merchants share provider accounts, so two of them
 	// could send the same reference to one account.
 	ListedOnly bool
@@ -72,6 +75,7 @@ func DefaultConfig() Config {
 	return Config{
 		Policy: Policy{
 			Lease: 60 * time.Second, TTL: 24 * time.Hour, EventTTL: 30 * 24 * time.Hour, Deadline: 30 * time.Second, Checkout: 24 * time.Hour,
+			AutoRefund: true,
 		},
 		BatchSize: postgres.DefaultBatchSize,
 	}
@@ -110,6 +114,17 @@ func (p Policy) Clamp() Policy {
 	return p
 }
 
+// NoPrefix is the value of a prefix setting which says that the order IDs are unique on the provider account.
+const NoPrefix = "none"
+
+// ParsePrefix returns the prefix that a setting stands for.
+func ParsePrefix(setting string) string {
+	if setting == NoPrefix {
+		return ""
+	}
+	return setting
+}
+
 var validPrefix = regexp.MustCompile(`^[A-Za-z0-9]{0,10}$`)
 
 // IsValidPrefix reports whether every provider accepts references that begin with this prefix.
@@ -119,8 +134,7 @@ func IsValidPrefix(prefix string) bool { return validPrefix.MatchString(prefix) 
 type StoredPolicy struct {
 	Policy
 
-	// Recorded is false if no server has stored its policy yet; servers before schema 14 never did. In that case
-	// Policy holds the defaults.
+	// Recorded is false if no server has stored its policy yet. Policy then holds the defaults.
 	Recorded bool
 	// HasOrders is true if the database has, or may have, any order.
 	HasOrders bool
@@ -131,6 +145,9 @@ func ReadPolicy(ctx context.Context, db guard.DB) (StoredPolicy, error) {
 	stored := StoredPolicy{Policy: DefaultConfig().Policy}
 	var document []byte
 	err := db.QueryRow(ctx, `SELECT p.policy::text, p.has_orders FROM payments.get_policy() AS p`).Scan(&document, &stored.HasOrders)
+	if document == nil && stored.HasOrders {
+		stored.AutoRefund = false // The servers that took these orders opened cases by default.
+	}
 	if stored.Recorded = document != nil; err == nil && stored.Recorded {
 		err = json.Unmarshal(document, &stored.Policy)
 	}

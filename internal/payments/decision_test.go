@@ -16,6 +16,7 @@ SELECT to_jsonb(d.attempt) || jsonb_build_object('ignored', d.ignored, 'journal'
   FROM payments.decide_attempt(
            p_attempt => jsonb_populate_record(NULL::payments.movements, '{
                "movement_id": "ch_1", "order_id": "o", "number": "o_1", "kind": "charge", "status": "processing", "origin": "client", "request_state": "in_flight",
+               "attempt": 1,
                "fence": 1, "amount": 100, "direct": true, "debiting": false, "spent": false, "unmarked": false, "rechecks": 0, "inquiries": 0,
                "created_at": "2026-01-01T11:59:50Z", "sent_at": "2026-01-01T11:59:50Z"}' || $1::jsonb),
            p_evidence => jsonb_populate_record(NULL::payments.evidence, '{"source": "query"}' || $2::jsonb),
@@ -85,6 +86,9 @@ func TestDecideAttempt(t *testing.T) {
 			`{"status": "pending", "direct": false}`, `{"result": "pending", "debiting": true}`, fields{"debiting": true, "journal": nil, "reschedule": true},
 		},
 		"a payment under the bare order ID needs passback metadata": {`{"number": "o"}`, `{"result": "succeeded"}`, fields{"unmarked": true}},
+		"a prefix proves nothing": {
+			`{"number": "liveo"}`, `{"result": "succeeded"}`, fields{"unmarked": true},
+		},
 		"which a later report can supply": {
 			`{"number": "o", "status": "succeeded", "unmarked": true}`, `{"result": "succeeded", "mark": "ch_1"}`, fields{"unmarked": false},
 		},
@@ -114,4 +118,14 @@ func TestDecideAttempt(t *testing.T) {
 			require.Equal(t, want, got[field], "%s: %s", name, field)
 		}
 	}
+}
+
+func TestADerivedSuffixThatEndsLikeTheOrderIDIsProof(t *testing.T) {
+	t.Parallel()
+	var isPlain bool
+	require.NoError(t, pgtest.New(t).Conn(t).QueryRow(t.Context(), `
+		SELECT payments.has_plain_reference(jsonb_populate_record(NULL::payments.movements,
+		           jsonb_build_object('movement_id', 'ch_1', 'attempt', 2, 'number', n, 'order_id', right(n, 1))))
+		  FROM payments.derive_reference('o_', 'ch_1', 2) AS n`).Scan(&isPlain))
+	require.False(t, isPlain)
 }

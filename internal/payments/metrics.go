@@ -16,7 +16,8 @@ var BacklogMetrics = metrics.Reading{
        payments.statement_overdue()::double precision,
        extract(epoch FROM payments.dispute_check_age())::double precision,
        (r.since IS NOT NULL)::int::double precision, r.waiting::double precision,
-       (payments.count_late_refusals()).orders::double precision
+       (payments.count_late_refusals()).orders::double precision,
+       (payments.count_late_extra_payments()).refunds::double precision
   FROM payments.backlog() AS b LEFT JOIN payments.recovery_status() AS r ON r.ended_at IS NULL`,
 	Gauges: []metrics.Gauge{
 		{Name: "reconciler_due", Help: dueHelp, Label: [2]string{"work", string(metrics.Charge)}},
@@ -33,15 +34,6 @@ var BacklogMetrics = metrics.Reading{
 		{Name: "recovery_open", Help: "1 while a recovery window is open: the database may have lost commits."},
 		{Name: "recovery_orders_waiting", Help: "Orders that wait for a look-up at the providers in the open recovery window."},
 		{Name: "refusals_unrefunded", Help: "Orders that were refused over an hour ago, and are not refunded."},
-	},
-}
-
-// ExtraPaymentMetrics counts the automatic refunds that are late. It is optional and apart from BacklogMetrics, because
-// the database may have the functions of the previous release.
-var ExtraPaymentMetrics = metrics.Reading{
-	Name: "extra_payments", Optional: true,
-	SQL: `SELECT (payments.count_late_extra_payments()).refunds::double precision`,
-	Gauges: []metrics.Gauge{
 		{Name: "extra_payments_unrefunded", Help: "Extra payments whose refund is not accepted after an hour."},
 	},
 }

@@ -114,7 +114,7 @@ func New(pool *pgxpool.Pool, providers []psp.Provider, config Config, log *slog.
 	if config.OnEvent == nil {
 		config.OnEvent = func() {}
 	}
-	measured := metrics.New(pool, log, guard.KeyMetrics, BacklogMetrics, ExtraPaymentMetrics)
+	measured := metrics.New(pool, log, guard.KeyMetrics, BacklogMetrics)
 	halted, halt := context.WithCancel(context.Background())
 	s := &Service{
 		db: postgres.SanitizingDB{DB: postgres.NewBounded(pool, busyWait)}, settling: postgres.SanitizingDB{DB: postgres.NewBounded(pool, settleTime)},

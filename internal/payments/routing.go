@@ -23,8 +23,8 @@ func (s *Service) routeEvidence(ctx context.Context, account, evidence string) (
 	return merchant, nil
 }
 
-// MayCharge reports whether a merchant may start charges. With Config.ListedOnly, the merchant must be in the
-// merchants file.
+// MayCharge reports whether a merchant may start charges. Once the merchants file lists anybody, only listed merchants
+// may, because a misspelled one would be paid through the shared accounts.
 func (s *Service) MayCharge(merchant string) bool {
-	return !s.config.ListedOnly || s.AccountOf(merchant) != ""
+	return s.AccountOf(merchant) != "" || !s.config.ListedOnly && len(s.accounts.Load().byName) == 1
 }

@@ -16,6 +16,8 @@ import (
 type Config struct {
 	payments.Policy
 
+	// LacksPrefix says that Policy.NumberPrefix was not given, so the database must have it.
+	LacksPrefix bool
 	// BatchSize is the most database calls that share a transaction.
 	BatchSize int
 	// MaxConnections bounds the open client connections. Zero or less means no limit.

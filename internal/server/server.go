@@ -4,6 +4,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -45,6 +46,7 @@ type Server struct {
 	pool     *pgxpool.Pool
 	fees     reconciliation.Terms
 	books    atomic.Pointer[[]*reconciliation.Books]
+	policy   atomic.Pointer[payments.Policy]
 	recorded bool
 	log      *slog.Logger
 }
@@ -67,13 +69,14 @@ func New(ctx context.Context, pool *pgxpool.Pool, set merchants.Set, config Conf
 		return nil, err
 	}
 	config.Policy = config.Clamp()
-	config.UnsignedWebhooks = set[""].Webhook.Unsigned()
 	s := &Server{config: config, pool: pool, log: log}
 	s.fees, _ = config.ParseFees() // Validate has parsed them.
-	if err := set.CheckComplete(ctx, pool, nil); err != nil {
+	policy, err := s.checkMerchants(ctx, set, nil)
+	if err != nil {
 		return nil, err
 	}
-	if err := s.checkPolicy(ctx); err != nil {
+	s.policy.Store(&policy)
+	if err := s.rejectPublicKey(ctx); err != nil {
 		return nil, err
 	}
 	distributed, err := s.checkLayout(ctx)
@@ -100,6 +103,26 @@ func New(ctx context.Context, pool *pgxpool.Pool, set merchants.Set, config Conf
 	s.SetMerchants(set)
 	s.recordPolicy(ctx)
 	return s, nil
+}
+
+// Reload checks a reloaded merchants file as New does, and then switches to it. previous is the set that it replaces.
+func (s *Server) Reload(ctx context.Context, set, previous merchants.Set) error {
+	policy, err := s.checkMerchants(ctx, set, previous)
+	if err != nil {
+		return err
+	}
+	// Another server may have stored newer settings since this one started, so change only the prefixes.
+	stored, err := payments.ReadPolicy(ctx, s.pool)
+	if err == nil && stored.Recorded {
+		stored.AccountPrefixes = policy.AccountPrefixes
+		err = payments.RecordPolicy(ctx, s.pool, stored.Policy)
+	}
+	if err != nil {
+		return err
+	}
+	s.policy.Store(&policy)
+	s.SetMerchants(set)
+	return nil
 }
 
 // SetMerchants switches all later requests, webhooks and statement imports to a new set of merchants.
@@ -157,42 +180,52 @@ func (s *Server) Run(ctx context.Context, deliver bool) {
 	}
 }
 
-// recordPolicy stores the server's policy in the database, where the command-line tools read it. A failure is only
-// logged, because a server must be able to start while an unavailable standby blocks all commits. Server.Run tries
-// again later.
+// recordPolicy stores the server's policy in the database, where commands and later servers read it. A failure is
+// only logged, because a server must be able to start while an unavailable standby blocks all commits. Server.Run
+// tries again later.
 func (s *Server) recordPolicy(ctx context.Context) {
-	err := payments.RecordPolicy(ctx, s.pool, s.config.Policy)
+	err := payments.RecordPolicy(ctx, s.pool, *s.policy.Load())
 	if s.recorded = err == nil; err != nil && ctx.Err() == nil {
 		s.log.WarnContext(ctx, "could not record the payment policy for commands, will retry", "error", err)
 	}
 }
 
-// checkPolicy validates the number prefix, and warns if the policy differs from the one that the last server
-// stored. Unless the providers are simulated, it also warns if the public development API key is valid.
-func (s *Server) checkPolicy(ctx context.Context) error {
+// checkMerchants checks a set of merchants against the database, and returns the policy to store with it.
+func (s *Server) checkMerchants(ctx context.Context, set, previous merchants.Set) (payments.Policy, error) {
+	policy := s.config.Policy
+	if err := set.CheckComplete(ctx, s.pool, previous); err != nil {
+		return policy, err
+	}
 	stored, err := payments.ReadPolicy(ctx, s.pool)
 	if err != nil {
-		return err
+		return policy, err
 	}
-	prefix := s.config.NumberPrefix
-	if !payments.IsValidPrefix(prefix) {
-		// Older releases accepted any prefix, and an installation cannot change its prefix once it has orders. So
-		// warn instead of failing if the installation has orders and may already use this prefix. That is so if the
-		// database has recorded this prefix, or has not recorded any.
-		if !stored.HasOrders || stored.Recorded && stored.NumberPrefix != prefix {
-			return fmt.Errorf("--number-prefix is %q, but must be at most 10 ASCII letters and digits", prefix)
-		}
-		s.log.WarnContext(ctx, "providers may drop or refuse characters of --number-prefix; new installations need up to 10 ASCII letters and digits")
+	set = maps.Clone(set)
+	set[""] = merchants.Merchant{
+		Providers: set[""].Providers, NumberPrefix: policy.NumberPrefix, LacksPrefix: s.config.LacksPrefix,
 	}
-	if stored.Recorded && (stored.NumberPrefix != prefix || stored.AutoRefund != s.config.AutoRefund) {
-		s.log.WarnContext(ctx, "--number-prefix or --second-payment differs from the server that started last; commands follow this server from now on")
+	if policy.Simulated {
+		// The simulator is this server's own, so it needs no choice, and none binds it.
+		stored = payments.StoredPolicy{Recorded: true}
+	} else if stored.Simulated {
+		stored = payments.StoredPolicy{}
 	}
-	if s.config.Simulated {
-		return nil
+	policy.OriginalPrefixes = stored.OriginalPrefixes
+	policy.AccountPrefixes, err = choosePrefixes(stored, set)
+	return policy, err
+}
+
+// rejectPublicKey keeps real providers away from the API key of payonce dev, which the README prints.
+func (s *Server) rejectPublicKey(ctx context.Context) error {
+	var isValid bool
+	if err := s.pool.QueryRow(ctx, `SELECT payments.has_public_key()`).Scan(&isValid); err != nil {
+		return fmt.Errorf("look for the public API key: %w", err)
 	}
-	findings, err := doctor.CheckPublicKey(ctx, s.pool)
-	s.warn(ctx, "the public development key is valid", findings)
-	return err
+	if isValid && !s.config.Simulated {
+		return errors.New("anybody can use the API key sk_dev_payonce, which is valid in this database: give your " +
+			"shop a key from `payonce apikey create`, and run `payonce apikey revoke 037c6e29b03a4421`")
+	}
+	return nil
 }
 
 // checkLayout reports whether Citus distributes the payments, and warns of an unsafe layout.
@@ -205,12 +238,8 @@ func (s *Server) checkLayout(ctx context.Context) (distributed bool, err error) 
 		s.log.InfoContext(ctx, "connected to a Citus worker: statements need a server on the coordinator")
 	}
 	findings, err := doctor.CheckLayout(ctx, s.pool)
-	s.warn(ctx, "unsafe Citus layout", findings)
-	return role != "single", err
-}
-
-func (s *Server) warn(ctx context.Context, message string, findings []doctor.Finding) {
 	for _, finding := range findings {
-		s.log.WarnContext(ctx, message, "detail", finding.What, "risk", finding.Why, "action", finding.Do)
+		s.log.WarnContext(ctx, "unsafe Citus layout", "detail", finding.What, "risk", finding.Why, "action", finding.Do)
 	}
+	return role != "single", err
 }

@@ -93,7 +93,7 @@ func (r *run) createCharge(ctx context.Context) Step {
 			return *failure
 		}
 	}
-	r.startedAt, r.rejectedBefore = time.Now(), r.server.countRejectedWebhooks(ctx, r.Provider)
+	r.startedAt = time.Now()
 	var failure *Step
 	if r.chargeRequest, r.chargeResponse, failure = r.openCharge(ctx, how, "payonce verify", &r.charge); failure != nil {
 		return *failure

@@ -1,7 +1,6 @@
 package verify
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"crypto/rand"
@@ -10,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
@@ -147,18 +145,4 @@ func newPost(path string, body map[string]any) request {
 func get[T any](ctx context.Context, s server, path string) (found T, err error) {
 	_, err = s.call(ctx, request{method: http.MethodGet, path: path}, &found)
 	return found, err
-}
-
-// countRejectedWebhooks reads from /metrics how many of the provider's webhooks the server has rejected. The count
-// covers only the server process that responds. It is zero if the metrics cannot be read.
-func (s server) countRejectedWebhooks(ctx context.Context, provider string) int {
-	metrics, _ := exchange(ctx, http.MethodGet, s.url+"/metrics", http.Header{}, nil)
-	series := fmt.Sprintf(`payonce_webhooks_total{provider=%q,result="notification_invalid"} `, provider)
-	for lines := bufio.NewScanner(bytes.NewReader(metrics.body)); lines.Scan(); {
-		if value, ok := strings.CutPrefix(lines.Text(), series); ok {
-			count, _ := strconv.ParseFloat(value, 64)
-			return int(count)
-		}
-	}
-	return 0
 }

@@ -109,11 +109,9 @@ type run struct {
 	accountWorks, serverWorks, clocksAgree, charged, paid, notified, refunded bool
 
 	startedAt, paidBy time.Time
-	// rejectedBefore is how many of the provider's webhooks the server had rejected before the charge.
-	rejectedBefore int
-	chargeRequest  request
-	chargeResponse response
-	charge         movement
+	chargeRequest     request
+	chargeResponse    response
+	charge            movement
 	// payment is the provider's own report of the charge.
 	payment psp.Result
 	// debitListFailure is set if the provider's list of direct debits could not be read, or lacked the test charge

@@ -107,7 +107,7 @@ func install(t *testing.T, s setup) *installation {
 	// Every call goes to the simulator, whatever host the settings name.
 	configured, err := providers.Configured(func(name string) string { return env[name] }, &http.Client{Transport: toHost(provider.Listener.Addr().String())})
 	require.NoError(t, err)
-	receiver, err := outbox.NewReceiver(shop.URL, "")
+	receiver, err := outbox.NewReceiver(shop.URL, "whsec_"+strings.Repeat("abcd", 8))
 	require.NoError(t, err)
 	set, db := merchants.Set{"": {}}, pgtest.New(t)
 	set[account] = merchants.Merchant{Providers: configured, Webhook: receiver}
@@ -228,7 +228,7 @@ func TestBrokenSetupFailsAtItsStep(t *testing.T) {
 		"stripe no statements": {setup{sim: forbid("stripe GET /v1/balance")}, "statement", "Balance Transaction Sources"},
 		"stripe late intents":  {setup{hidesIntents: true}, "event list", "lacked this one right after the charge"},
 		"stripe late events":   {setup{listLag: time.Hour}, "event list", "lacks this order after 30s"},
-		"stripe wrong secret":  {setup{settings: set{"webhook_secret": "other"}}, webhook, "server rejected.*PAYONCE_STRIPE_WEBHOOK_SECRET.*sandbox and live"},
+		"stripe wrong secret":  {setup{settings: set{"webhook_secret": "other"}}, webhook, "webhook refused.*PAYONCE_STRIPE_WEBHOOK_SECRET.*sandbox and live"},
 		"stripe another host":  {setup{settings: set{"webhook_secret": "other"}, sim: pspsim.Options{NotifyURL: "shop"}}, webhook, "not payonce's response.*to this server"},
 		"stripe swapped key":   {setup{settings: set{"secret_key": "other"}}, "account", "copy the secret key"},
 		"alipay no product":    {setup{sim: forbid("alipay alipay.trade.precreate")}, "charge", "Code:isv.insufficient-isv-permissions RequestID:[0-9a-f]+.*订单码支付"},
@@ -239,7 +239,7 @@ func TestBrokenSetupFailsAtItsStep(t *testing.T) {
 		"alipay wrong URL":     {setup{settings: set{"notify_url": "shop/notify"}}, webhook, "not payonce's response.*set PAYONCE_ALIPAY_NOTIFY_URL"},
 		"alipay swapped key":   {setup{settings: set{"public_key": "other"}}, "account", "支付宝公钥"},
 		"alipay mixed":         {setup{settings: set{"gateway_url": sandbox, "app_id": "2021000000000999"}}, "account", "isv.invalid-app-id.*sandbox"},
-		"wechat APIv3 key":     {setup{settings: set{"api_v3_key": "other"}}, webhook, "server rejected.*PAYONCE_WECHAT_API_V3_KEY"},
+		"wechat APIv3 key":     {setup{settings: set{"api_v3_key": "other"}}, webhook, "webhook refused.*PAYONCE_WECHAT_API_V3_KEY"},
 		"wechat swapped key":   {setup{settings: set{"private_key": "other"}}, "account", "SIGN_ERROR.*apiclient_key.pem"},
 		"wechat dropped":       {setup{sim: pspsim.Options{Quiet: true}}, webhook, "the order was paid without it.*from the internet"},
 		"wechat shop refuses":  {setup{unwelcome: true}, "merchant webhook", "404.*metadata.payonce_verify"},
@@ -262,7 +262,7 @@ func TestBrokenSetupFailsAtItsStep(t *testing.T) {
 				in.options.WebhookTimeout = time.Millisecond
 			}
 			in.options.OnStep = func(step verify.Step) {
-				if step.Name == "payment" && strings.HasPrefix(test.advice, "server rejected") {
+				if step.Name == "payment" && strings.HasPrefix(test.advice, "webhook refused") {
 					for len(in.handled) > 0 { // the events of the account's check
 						<-in.handled
 					}

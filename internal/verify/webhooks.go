@@ -65,14 +65,11 @@ func (r *run) awaitWebhook(ctx context.Context, timeout time.Duration, events ..
 	return passed("the server received and verified it")
 }
 
-// explainMissingWebhook finds out whether the server rejected the webhook or never received it. The webhook URLs are
+// explainMissingWebhook finds out whether a webhook can reach the server. The webhook URLs are
 // probed only after a webhook is missing. An earlier probe could raise a false alarm, because a machine often cannot
 // reach its own public address although the provider can.
 func (r *run) explainMissingWebhook(ctx context.Context) Step {
-	const seeLog = `The server's log has the reason under "webhook refused"`
-	if r.server.countRejectedWebhooks(ctx, r.Provider) > r.rejectedBefore {
-		return failed("the server rejected a webhook; the order was paid without it", Problem{Do: r.plan.WebhookAdvice + ". " + seeLog})
-	}
+	ifRejected := `If the server's log says "webhook refused", ` + r.plan.WebhookAdvice
 	step := failed(fmt.Sprintf("none arrived within %s; the order was paid without it", r.WebhookTimeout))
 	for _, url := range r.plan.WebhookURLs {
 		probing, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -84,7 +81,7 @@ func (r *run) explainMissingWebhook(ctx context.Context) Step {
 		case hasCode(err, "notification_invalid"):
 			problem.Detail = url + " leads to a payonce server from this machine"
 			problem.Do = "make sure that it is this installation, and that the provider can reach it from the internet. " +
-				"If another of your servers rejected the webhook, " + r.plan.WebhookAdvice + ". " + seeLog
+				ifRejected
 		case got.status != 0:
 			problem.Detail = fmt.Sprintf("%s responds %d, which is not payonce's response to a webhook", url, got.status)
 		default:
@@ -93,7 +90,8 @@ func (r *run) explainMissingWebhook(ctx context.Context) Step {
 		step.Problems = append(step.Problems, problem)
 	}
 	if len(step.Problems) == 0 {
-		step.Problems = []Problem{{Do: "have the provider send its webhooks to " + r.webhookPath() + " at this server's public address"}}
+		step.Problems = []Problem{{Do: "have the provider send its webhooks to " + r.webhookPath() +
+			" at this server's public address. " + ifRejected}}
 	}
 	return step
 }

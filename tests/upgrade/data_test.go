@@ -319,7 +319,8 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 	}
 
 	server := startServer(t, demoenv.ServerOptions{
-		Binary: program, Dir: dir, Name: "server", Args: []string{"serve", "--outbox-url", mailbox.URL()},
+		Binary: program, Dir: dir, Name: "server",
+		Args:        []string{"serve", "--outbox-url", mailbox.URL(), "--outbox-secret", demoenv.WebhookSecret},
 		Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+db.AppURL),
 	}).URL()
 	for key, c := range calls {

@@ -308,12 +308,14 @@ func (f facts) metrics(prefix, scrape string) {
 // console lists the metrics of `payonce console`. It exports those of the guard once it has counted the keys.
 func (f facts) console(t *testing.T, program, url string) {
 	t.Helper()
+	probes, err := freeport.Address(t.Context())
+	require.NoError(t, err)
 	console := startServer(t, demoenv.ServerOptions{
-		Binary: program, Dir: folder(t), Name: "console", Args: []string{"console"},
+		Binary: program, Dir: folder(t), Name: "console", Args: []string{"console", "--probe-listen", probes},
 		Environment: []string{"PAYONCE_DATABASE_URL=" + url},
 	})
 	defer console.Kill()
-	s := scenario{t: t, server: console.URL()}
+	s := scenario{t: t, server: "http://" + probes}
 	scrape := s.poll(call{Method: http.MethodGet, Path: "/metrics"}, http.StatusOK, "dropped_doubts")
 	f.metrics("console metric", scrape.Body)
 }
@@ -346,10 +348,13 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 	start := func(name string, args ...string) string {
 		return startServer(t, demoenv.ServerOptions{
 			Binary: program, Dir: dir, Name: name, Args: args,
-			Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+url, "PAYONCE_OUTBOX_URL="+receiver.URL),
+			Environment: append(simulator.Environment("http://"+freeport.Closed()), "PAYONCE_DATABASE_URL="+url,
+				"PAYONCE_OUTBOX_URL="+receiver.URL, "PAYONCE_OUTBOX_SECRET="+demoenv.WebhookSecret),
 		}).URL()
 	}
-	server := start("server", "serve")
+	probes, err := freeport.Address(t.Context())
+	require.NoError(t, err)
+	server := start("server", "serve", "--probe-listen", probes)
 	for _, c := range append(slices.Collect(maps.Values(calls)), call{Method: http.MethodPost, Path: "/webhooks/stripe", Body: "{}"}) {
 		if c.Answer.Status != 0 || c.Key == "" {
 			_, err := c.send(t.Context(), server)
@@ -372,7 +377,8 @@ func (f facts) server(t *testing.T, program, url string, calls map[string]call, 
 	receiver.Close()
 
 	read := func(path string) string {
-		got, err := call{Method: http.MethodGet, Path: path}.send(t.Context(), server)
+		address := map[string]string{"/metrics": "http://" + probes, "/openapi.yaml": server}[path]
+		got, err := call{Method: http.MethodGet, Path: path}.send(t.Context(), address)
 		require.NoError(t, err)
 		require.Equal(t, http.StatusOK, got.Status)
 		return got.Body

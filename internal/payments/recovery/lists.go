@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -254,11 +255,13 @@ func (r *Recovery) applyEvents(ctx context.Context, list eventList, events []psp
 
 // applyListed applies one event from a provider's list as if it were a webhook, with one exception.
 //
-// The exception is a payment that nothing identifies as ours: it lacks our mark, and the account has no NumberPrefix
-// by which to recognize our references. Such a payment probably belongs to another system. It is passed to
-// AdoptPayment, which opens a case only if the payment was made in the period whose commits were lost.
+// The exception is a payment with neither our mark nor our prefix. A list has the payments of every system on the
+// account, so this one probably belongs to another. It is passed to AdoptPayment, which opens a case only if the
+// account has no prefix, and the payment was made in the period whose commits were lost.
 func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notification) error {
-	if n.Event != psp.EventPaid || n.Mark.ChargeID != "" || n.More != nil || r.service.NumberPrefixes()[list.account] != "" {
+	prefix := r.service.NumberPrefixes()[list.account]
+	hasPrefix := prefix != "" && strings.HasPrefix(n.Number, prefix)
+	if n.Event != psp.EventPaid || n.Mark.ChargeID != "" || n.More != nil || hasPrefix {
 		return r.applyFound(ctx, list.account, list.provider, n)
 	}
 	_, err := r.service.AdoptPayment(ctx,

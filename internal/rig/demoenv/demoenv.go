@@ -84,7 +84,8 @@ func (e *Env) open(ctx context.Context, options Options) error {
 		server, err := NewServer(ctx, ServerOptions{
 			Binary: options.Binary, Args: options.Args, Address: address, Dir: options.Dir, Name: fmt.Sprintf("%s-%d", options.Name, i),
 			Environment: append(e.Simulator.Environment(e.Client.URL),
-				"PAYONCE_DATABASE_URL="+options.DatabaseURL(i), "PAYONCE_OUTBOX_URL="+e.Mailbox.URL()),
+				"PAYONCE_DATABASE_URL="+options.DatabaseURL(i), "PAYONCE_NUMBER_PREFIX=none",
+				"PAYONCE_OUTBOX_URL="+e.Mailbox.URL(), "PAYONCE_OUTBOX_SECRET="+WebhookSecret),
 		})
 		if err != nil {
 			return err

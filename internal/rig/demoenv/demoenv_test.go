@@ -60,7 +60,7 @@ func answers(t *testing.T, server *demoenv.Server, within time.Duration) bool {
 
 func TestServerIsPausedKilledAndStopped(t *testing.T) {
 	t.Parallel()
-	server := newServer(t, "serve")
+	server := newServer(t, "serve", "--number-prefix", "none")
 	ready := func() {
 		t.Helper()
 		require.Eventually(t, func() bool { return answers(t, server, time.Minute) }, time.Minute, time.Millisecond)

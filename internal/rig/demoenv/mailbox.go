@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// WebhookSecret is for a server whose webhooks go to a test's receiver.
+const WebhookSecret = "whsec_b25seSBmb3IgZGVtb3MgYW5kIHRlc3RzIG9mIHBheW9uY2U=" //nolint:gosec // it guards nothing
+
 // Mail is a merchant webhook that the shop has processed. It stands for an
 // effect that a customer would see, such as an email.
 type Mail struct {

@@ -25,7 +25,8 @@ func TestServerThatIsPausedWhileItClaimsChargesNobody(t *testing.T) {
 	owner := db.Conn(t)
 	require.NoError(t, apikeys.Store(t.Context(), owner, "sk_test", "merchant", ""))
 	options := demoenv.ServerOptions{
-		Binary: binary, Args: []string{"serve", "--lease", "11s", "--provider-deadline", "1s"},
+		Binary:      binary,
+		Args:        []string{"serve", "--number-prefix", "none", "--lease", "11s", "--provider-deadline", "1s"},
 		Environment: append(simulator.Environment(nowhere), "PAYONCE_DATABASE_URL="+db.AppURL),
 	}
 	paused, other := servertest.Start(t, options), servertest.Start(t, options)

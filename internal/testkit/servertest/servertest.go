@@ -3,6 +3,7 @@ package servertest
 
 import (
 	"log/slog"
+	"net/http"
 	"testing"
 	"time"
 
@@ -34,4 +35,16 @@ func NewOn(t testing.TB, pool *pgxpool.Pool, providers []psp.Provider, config se
 	// On a busy Citus cluster, a look-up can exceed the default limit. The lostcommits suite tests that limit.
 	served.Recovery.WithLookupTime(20 * time.Second)
 	return served
+}
+
+// AddMetrics returns a handler that also serves the server's /metrics, so that a test needs only one address.
+func AddMetrics(handler http.Handler, served *server.Server) http.Handler {
+	probes := served.API.Probes()
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/metrics" {
+			probes.ServeHTTP(w, r)
+		} else {
+			handler.ServeHTTP(w, r)
+		}
+	})
 }

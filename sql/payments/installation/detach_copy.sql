@@ -1,6 +1,7 @@
 -- Turns a copy of a database into an installation of its own. It renames the provider account of each copied attempt
 -- to a name that no server is configured with. As a result, the copy never calls a provider about those attempts, and
--- never matches a webhook or a statement line to them.
+-- never matches a webhook or a statement line to them. The copy's prefixes are set aside, so that its first server must
+-- choose other ones.
 CREATE OR REPLACE FUNCTION payments.detach_copy()
 RETURNS TABLE (attempts bigint, events bigint)
 LANGUAGE plpgsql
@@ -14,7 +15,14 @@ DECLARE
     v_id     text := replace(gen_random_uuid()::text, '-', '');
 BEGIN
     PERFORM payments.end_recovery();
-    UPDATE payments.installation AS i SET installation_id = v_id WHERE i.only_row;
+    UPDATE payments.installation AS i
+       SET installation_id = v_id,
+           policy = coalesce(i.policy, '{}') || jsonb_build_object(
+               'number_prefix', '', 'account_prefixes', '{}'::jsonb,
+               'original_prefixes', coalesce(nullif(i.policy -> 'account_prefixes', '{}'),
+                                             i.policy -> 'original_prefixes',
+                                             jsonb_build_object('', coalesce(i.policy ->> 'number_prefix', ''))))
+     WHERE i.only_row;
     PERFORM payments.run_on_workers(p_query => format('UPDATE payments.installation SET installation_id = %L', v_id), p_all => true);
     DELETE FROM payments.order_lookups;
     DELETE FROM payments.reference_lookups;

@@ -1,5 +1,5 @@
--- Reads the payment policy that a server last recorded from its flags. Commands that are run without those flags get
--- the policy from here.
+-- Reads the payment policy that a server last recorded from its flags. Commands, and servers that lack those
+-- flags, get the policy from here.
 CREATE OR REPLACE FUNCTION payments.get_policy(OUT policy jsonb, OUT has_orders boolean)
 LANGUAGE plpgsql
 STABLE
@@ -9,10 +9,10 @@ SET enable_seqscan = off
 AS $function$
 BEGIN
     SELECT i.policy INTO policy FROM payments.installation AS i WHERE i.only_row;
-    -- On Citus, assume that there are orders. Checking would fail if a worker
-    -- is down, and that must not keep a server from starting.
+    -- On Citus, only the first server looks for orders. That fails if a worker is down, which must not keep a server
+    -- from restarting.
     has_orders := true;
-    IF payments.get_node_role() = 'single' THEN
+    IF policy IS NULL OR payments.get_node_role() = 'single' THEN
         has_orders := EXISTS (SELECT 1 FROM payments.orders);
     END IF;
 END;

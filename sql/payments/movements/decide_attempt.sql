@@ -68,7 +68,9 @@ BEGIN
             WHEN payments.needs_rechecks(p_before => p_attempt, p_after => attempt, p_evidence => evidence, p_now => p_now,
                                          p_lost_cancel => p_lost_cancel) THEN c_rechecks
             ELSE 0 END;
-        attempt.unmarked := attempt.kind = 'charge' AND attempt.status = 'succeeded' AND attempt.number = attempt.order_id IS TRUE;
+        -- Any system can send a plain reference, with or without our prefix. Only a mark then proves a payment ours.
+        attempt.unmarked := attempt.kind = 'charge' AND attempt.status = 'succeeded'
+                            AND payments.has_plain_reference(p_charge => attempt);
         attempt.debiting := false;
         attempt.submitted := false;
         attempt.failure_advice := CASE WHEN attempt.status = 'failed' THEN evidence.advice END;

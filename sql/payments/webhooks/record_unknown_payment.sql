@@ -1,4 +1,5 @@
--- Handles a webhook that matches no charge. It opens a case if the payment succeeded and seems to be ours.
+-- Handles a webhook that matches no charge. It opens a case if the payment succeeded, unless its mark is another
+-- installation's.
 CREATE OR REPLACE FUNCTION payments.record_unknown_payment(
     p_event_key text,
     p_event     text,
@@ -25,10 +26,11 @@ BEGIN
             RETURN 'foreign';
         END IF;
     END IF;
-    -- Ignore a webhook that is not meant for this payonce installation. Normally v_ours decides, based on the charge
-    -- ID that the provider passes back (mark). v_ours is null if that ID is missing or inconclusive. In that case,
-    -- accept the webhook only if it is about a payment whose reference starts with our prefix.
-    IF coalesce(v_ours, starts_with(p_evidence.number, p_prefix) AND p_event IN ('paid', 'finished', 'waiting', 'failed', 'closed')) IS NOT TRUE THEN
+    -- v_ours is null if the mark is missing or inconclusive. Such a payment is recorded whatever its reference, because
+    -- a wallet notifies only one address, so no other system hears of it. Stripe notifies every endpoint, and its
+    -- adapter drops the payments of other programs.
+    IF NOT coalesce(v_ours, p_evidence.number IS NOT NULL
+                            AND p_event IN ('paid', 'finished', 'waiting', 'failed', 'closed')) THEN
         RETURN 'foreign';
     END IF;
     IF p_evidence.result = 'succeeded' THEN

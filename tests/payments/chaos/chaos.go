@@ -152,7 +152,7 @@ func (w *world) open(ctx context.Context) error {
 		return err
 	}
 	w.Env, err = demoenv.Open(ctx, demoenv.Options{
-		Binary: binary, Args: []string{"serve", "--lease", lease.String(), "--provider-deadline", "2s", "--stop-within", "3s", "--second-payment", "refund"},
+		Binary: binary, Args: []string{"serve", "--lease", lease.String(), "--provider-deadline", "2s", "--stop-within", "3s"},
 		Servers: w.options.Servers, DatabaseURL: w.database.serverURL, Dir: w.dir, Name: "server", Keys: keys,
 	})
 	if err != nil {

@@ -53,7 +53,7 @@ func (w *world) shortenWindows(ctx context.Context) {
 		url := w.database.ownerURL()
 		w.database.mu.Unlock()
 		if conn, err := pgx.Connect(ctx, url); err == nil {
-			_, _ = conn.Exec(ctx, "SET synchronous_commit = off; "+endWindowsSQL)
+			_, _ = conn.Exec(ctx, "SET synchronous_commit = local; "+endWindowsSQL)
 			_ = conn.Close(ctx)
 		}
 	}

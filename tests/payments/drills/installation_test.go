@@ -37,6 +37,7 @@ type installation struct {
 	folder, path string
 	db           *cluster
 	server       *process.Server
+	metricsURL   string
 	api          apiclient.Client
 	simulator    atomic.Pointer[pspsim.Simulator]
 	providers    *httptest.Server
@@ -58,9 +59,15 @@ func installOn(t *testing.T, db *cluster) *installation {
 	in.pointAt(db)
 	listen, err := freeport.Address(t.Context())
 	require.NoError(t, err)
+	probes, err := freeport.Address(t.Context())
+	require.NoError(t, err)
+	in.metricsURL = "http://" + probes + "/metrics"
 	in.server = &process.Server{
 		Listen: listen, ProbePath: "/healthz", StartTimeout: patience, LogFile: filepath.Join(in.folder, "serve.log"),
-		Env:     []string{"PATH=" + in.path, "PAYONCE_LISTEN=" + listen, "PAYONCE_DATABASE_URL_FILE=server-url.txt"},
+		Env: []string{
+			"PATH=" + in.path, "PAYONCE_LISTEN=" + listen, "PAYONCE_PROBE_LISTEN=" + probes,
+			"PAYONCE_DATABASE_URL_FILE=server-url.txt",
+		},
 		Command: []string{"bash", "-ec", `cd "$0"; set -a; . ./payonce.env; exec payonce serve`, in.folder},
 	}
 	in.shop = httptest.NewServer(http.HandlerFunc(in.receiveWebhook))

@@ -82,7 +82,7 @@ func rotateProviderSecrets(t *testing.T, in *installation, read func(heading, la
 	sellWithWebhook := func(order string) {
 		accepted := func() string {
 			return regexp.MustCompile(`payonce_http_requests_total.*/webhooks/.*status="2.*`).
-				FindString(apiclient.Client{}.Get(t.Context(), in.server.URL()+"/metrics").Body)
+				FindString(apiclient.Client{}.Get(t.Context(), in.metricsURL).Body)
 		}
 		before := accepted()
 		in.sell("stripe", order)

@@ -25,7 +25,7 @@ type scrape map[string]float64
 
 // scrape reads the series of the running server that the alert rules name.
 func (in *installation) scrape() scrape {
-	got := apiclient.Client{}.Get(in.t.Context(), in.server.URL()+"/metrics")
+	got := apiclient.Client{}.Get(in.t.Context(), in.metricsURL)
 	if got.Err != nil {
 		return scrape{"up": 0}
 	}

@@ -80,7 +80,7 @@ func openShop(t *testing.T) *shop {
 		Operators: []string{"ann"},
 	})
 	require.NoError(t, err)
-	routes.Handle("/", s.served.API)
+	routes.Handle("/", servertest.AddMetrics(s.served.API, s.served))
 	routes.Handle(console.Root, s.console)
 	routes.Handle(console.Root+"/", s.console)
 	routes.HandleFunc("/endpoint", func(http.ResponseWriter, *http.Request) {})
@@ -173,7 +173,7 @@ func (s *shop) reconcile() {
 
 // deliver sends the due events to an endpoint, which the server has only meanwhile.
 func (s *shop) deliver() {
-	receiver, err := outbox.NewReceiver(s.url+"/endpoint", "")
+	receiver, err := outbox.NewReceiver(s.url+"/endpoint", "whsec_"+strings.Repeat("abcd", 8))
 	require.NoError(s.t, err)
 	s.served.Sender.SetEndpoints(outbox.Endpoints{"": receiver})
 	defer s.served.Sender.SetEndpoints(outbox.Endpoints{})

@@ -121,11 +121,11 @@ func TestWindowOpensWithoutFullProof(t *testing.T) {
 		"another timeline":           {run("UPDATE payments.servers SET lineage = lineage || '2'"), "open"},
 		"the server died too":        {func(w *world) { w.served = w.newServer() }, "provisional"},
 		"one server does not report": {func(w *world) { require.NoError(w.t, w.newServer().Recovery.CheckIn(w.t.Context())) }, "provisional"},
-		"asynchronous commit": {func(w *world) {
+		"the functions override asynchronous commit": {func(w *world) {
 			w.exec("ALTER DATABASE " + w.ask("current_database()") + " SET synchronous_commit = off")
 			w.pool.Reset()
 			w.checkIn()
-		}, "open"},
+		}, "none"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

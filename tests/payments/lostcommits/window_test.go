@@ -294,7 +294,9 @@ func TestRejectedKeyHoldsOnlyItsMerchant(t *testing.T) {
 	}, nil)
 	require.NoError(t, err)
 	configure := func(other []psp.Provider) {
-		w.served.SetMerchants(merchants.Set{"": {Providers: w.providers}, "other": {Providers: other, NumberPrefix: "o"}})
+		w.served.SetMerchants(merchants.Set{
+			"": {Providers: w.providers}, "shop": {Providers: w.providers}, "other": {Providers: other, NumberPrefix: "o"},
+		})
 	}
 	configure(expired)
 	w.openOldWindow("2 days")

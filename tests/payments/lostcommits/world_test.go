@@ -106,7 +106,6 @@ func newWorld(t *testing.T, db *pgtest.DB) *world {
 // newServer creates another server, as if it were a second process. Requests still go to w.served.
 func (w *world) newServer() *server.Server {
 	settings := server.DefaultConfig()
-	settings.AutoRefund = true
 	served, err := server.New(w.t.Context(), w.pool, merchants.Set{"": {Providers: w.providers}}, settings, slog.New(slog.DiscardHandler))
 	require.NoError(w.t, err)
 	w.t.Cleanup(served.Service.Halt)

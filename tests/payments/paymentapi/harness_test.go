@@ -145,6 +145,7 @@ func applyOptions(options []option) setupOptions {
 		log:    slog.New(slog.DiscardHandler),
 		seen:   func(*http.Request) {},
 	}
+	o.config.AutoRefund = false // An extra payment then stays visible as a case. withAutoRefund restores the default.
 	for _, option := range options {
 		option(&o)
 	}
@@ -189,7 +190,7 @@ func assemble(t *testing.T, owner, pool *pgxpool.Pool, o setupOptions) *harness 
 	if !o.undescribed {
 		web.Config.Handler = conforming(t, h.handler)
 	}
-	web.Config.Handler = o.config.Tracing.Handler(web.Config.Handler, "/metrics")
+	web.Config.Handler = servertest.AddMetrics(o.config.Tracing.Handler(web.Config.Handler), h.served)
 	web.Start()
 	t.Cleanup(web.Close)
 	return h

@@ -311,13 +311,3 @@ func TestUndeliveredRefundIsOwed(t *testing.T) {
 	p.resolveCase("refund_undelivered")
 	require.False(t, p.isListedAsOwed())
 }
-
-// The functions of 0.9.0 lack the one that the gauge reads.
-func TestOtherMetricsSurviveWithoutTheCountOfExtraPayments(t *testing.T) {
-	t.Parallel()
-	h := setupAlone(t)
-	h.exec("DROP FUNCTION payments.count_late_extra_payments")
-	got := h.get("/metrics")
-	require.NotContains(t, got.body, "extra_payments")
-	require.Contains(t, got.body, `payonce_db_reading_success{reading="backlog"} 1`)
-}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -121,4 +122,26 @@ func TestOwnLostPaymentIsAdoptedDespiteAPrefix(t *testing.T) {
 		p.expectOrder("status", "paid")
 		p.expectCases()
 	}, func(o *setupOptions) { o.config.NumberPrefix = "a" })
+}
+
+// A wallet notifies one address, so payonce is the only one to hear of a payment for the shop's earlier system.
+func TestAPaymentWithoutAChargeOpensACase(t *testing.T) {
+	t.Parallel()
+	for _, provider := range []string{"alipay", "wechat", "2c2p"} {
+		t.Run(provider, func(t *testing.T) {
+			t.Parallel()
+			h := waiting(t, func(o *setupOptions) { o.config.NumberPrefix = "live" })
+			require.Equal(t, http.StatusCreated, h.charge("k1", way("alipay", "precreate", "ORDER-1")).status)
+			for _, number := range []string{"ORDER-1", "ORDER-2"} {
+				effect, err := h.service.ApplyNotification(t.Context(), "", provider, psp.Notification{
+					Event: psp.EventPaid, Key: "webhook:" + number, Number: number, TradeNo: number, Money: fen(1000),
+				})
+				require.NoError(t, err)
+				require.Equal(t, payments.Recorded, effect)
+			}
+			require.EqualValues(t, 2, h.sum(`SELECT count(*) FROM payments.cases
+				WHERE (kind, order_id) IN (('unknown_charge', 'ORDER-1'), ('unknown_order', 'ORDER-2'))`))
+			require.Equal(t, "processing", h.orderStatus("ORDER-1"))
+		})
+	}
 }

@@ -145,7 +145,7 @@ func TestFF47_TwoProgramsAtOneAccount(t *testing.T) {
 			require.Equal(t, prefix+"order-1", got.field(t, "number"))
 			effect, err := h.service.ApplyNotification(t.Context(), "", "wechat", psp.Notification{
 				Event: psp.EventPaid, Key: "webhook:wechat:1", Number: "order-1", TradeNo: "1", Money: fen(1000),
-				Mark: psp.Mark{ChargeID: "ch_0123456789abcdef0123456789abcdef", OrderID: "order-1"},
+				Mark: psp.Mark{ChargeID: "ch_0123456789ab8def0123456789abcdef", OrderID: "order-1"},
 			})
 			require.NoError(t, err)
 			require.Equal(t, payments.Foreign, effect)

@@ -174,7 +174,7 @@ func (p *platform) serve(node int) *demoenv.Server {
 	p.t.Helper()
 	options := demoenv.ServerOptions{
 		Binary: p.program, Dir: p.dir, Name: fmt.Sprint("server-", node), Environment: p.environment(node, server),
-		Args: []string{"serve", "--lease", "15s", "--provider-deadline", "5s"},
+		Args: []string{"serve", "--number-prefix", "none", "--lease", "15s", "--provider-deadline", "5s"},
 	}
 	if node == 0 {
 		options.Address = p.address

@@ -46,8 +46,10 @@ func (p *platform) addShop(name string) *shop {
 	keys := psptest.Keys(p.t)
 	file := []byte("merchants:\n")
 	for i, s := range p.shops {
-		file = fmt.Appendf(file, "  %s: {number_prefix: s%d, webhook: {url: %q}, providers: {stripe: {secret_key: %q, webhook_secret: %q, base_url: %q}}}\n",
-			s.name, i, s.mailbox.URL(), keys.StripeSecretKey, keys.StripeWebhookSecret, s.simulator.URL()+"/stripe")
+		file = fmt.Appendf(file, "  %s: {number_prefix: s%d, webhook: {url: %q, secret: %q}, "+
+			"providers: {stripe: {secret_key: %q, webhook_secret: %q, base_url: %q}}}\n",
+			s.name, i, s.mailbox.URL(), demoenv.WebhookSecret,
+			keys.StripeSecretKey, keys.StripeWebhookSecret, s.simulator.URL()+"/stripe")
 	}
 	require.NoError(p.t, os.WriteFile(filepath.Join(p.dir, "merchants.yaml"), file, 0o600))
 	return added

@@ -78,7 +78,7 @@ func newWorld(t *testing.T, shop program) *world {
 		w.prefix = flag[1]
 	}
 	config := server.DefaultConfig()
-	config.AutoRefund, config.Webhooks, config.NumberPrefix = true, w.gate, w.prefix
+	config.Webhooks, config.NumberPrefix = w.gate, w.prefix
 	var current atomic.Pointer[server.Server]
 	w.serve = func(db *pgtest.DB) {
 		w.payonceDB = db.Conn(t)

@@ -62,7 +62,11 @@ func (w *world) install(name string, db *database, listed ...string) {
 	db.useStorage(chance(newRandom("storage", w.seed), 0.5))
 	db.syncClock()
 	db.exec("UPDATE payments.installation SET heartbeat_at = simulation.time(); SELECT guard.mark_loss(NULL)")
-	w.openShop(in, name, "")
+	if len(listed) == 0 {
+		w.openShop(in, name, "")
+	} else { // Beside listed merchants, an unlisted one could not charge.
+		w.openShop(in, name, name)
+	}
 	for _, merchant := range listed {
 		w.openShop(in, merchant, merchant)
 	}
@@ -107,7 +111,7 @@ func (w *world) configureMerchant(s *shop) (m merchants.Merchant) {
 	var err error
 	m.Providers, err = providers.Configured(func(variable string) string { return settings[variable] }, client)
 	require.NoError(w.t, err)
-	m.Webhook, err = outbox.NewReceiver(s.endpoint(), "")
+	m.Webhook, err = outbox.NewReceiver(s.endpoint(), "whsec_"+strings.Repeat("abcd", 8))
 	require.NoError(w.t, err)
 	if w.prefixes {
 		m.NumberPrefix = s.name

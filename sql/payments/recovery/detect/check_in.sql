@@ -76,7 +76,7 @@ BEGIN
     END IF;
     INSERT INTO payments.servers AS s (server_id, beat_at, started_at, lineage, can_prove)
     SELECT p_server, v_now, v_started, c.lineage,
-           (current_setting('fsync') = 'on' OR guard.detect_platform() IS NOT NULL) AND current_setting('synchronous_commit') <> 'off'
+           current_setting('fsync') = 'on' OR guard.detect_platform() IS NOT NULL
       FROM guard.continuity AS c WHERE c.only_row
     ON CONFLICT (server_id) DO UPDATE
        SET beat_at = greatest(excluded.beat_at, s.beat_at + interval '1 microsecond'), started_at = excluded.started_at,

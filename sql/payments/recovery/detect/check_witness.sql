@@ -3,7 +3,7 @@
 -- commits first. So once a check-in follows the operator's commit, losing that commit also loses the check-in, which
 -- the server notices.
 --
--- With a setting such as synchronous_commit = off, a server cannot prove that a crash lost nothing (can_prove is
+-- With fsync = off, a server cannot prove that a crash lost nothing (can_prove is
 -- false). If no server can prove it, every crash opens a recovery window. No loss can then go unnoticed, so
 -- is_witnessed is true without waiting for a check-in.
 CREATE OR REPLACE FUNCTION payments.check_witness(p_since timestamptz, OUT since timestamptz, OUT is_witnessed boolean)

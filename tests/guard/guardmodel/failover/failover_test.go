@@ -104,10 +104,10 @@ func newWorld(t *testing.T) *world {
 		}
 		return servertest.Start(t, options)
 	}
-	w.server = start("serve", "--lease", "14s", "--provider-deadline", "4s")
+	w.server = start("serve", "--number-prefix", "none", "--lease", "14s", "--provider-deadline", "4s")
 	routes := filepath.Join(t.TempDir(), "routes.yaml")
-	const settings = "{service: upstream, defaults: {scope: 'header:Authorization'}}"
-	require.NoError(t, os.WriteFile(routes, []byte(settings), 0o600))
+	const routesFile = "{service: upstream, defaults: {scope: 'header:Authorization'}}"
+	require.NoError(t, os.WriteFile(routes, []byte(routesFile), 0o600))
 	w.proxy = start("proxy", "--upstream", service.URL, "--routes", routes)
 	return w
 }
