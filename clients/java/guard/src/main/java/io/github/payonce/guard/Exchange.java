@@ -123,8 +123,13 @@ public final class Exchange {
         } catch (SQLException e) {
             return skipHandler(guard.reportFailure(e));
         }
-        gate = transaction == null && key != null ? ResponseGate.find(request) : null;
+        gate = findGate(transaction, key);
         return start(guard, transaction, identify(scope, key, fingerprint));
+    }
+
+    /** A transaction commits its own response, and a request without a key has nothing to store. */
+    private ResponseGate findGate(Transaction transaction, String key) {
+        return transaction == null && key != null ? ResponseGate.find(request) : null;
     }
 
     /** An unquoted header with a comma may be several copies of one key. Any other key is returned unchanged. */
