@@ -14,7 +14,9 @@ const { renameSchema } = require('./sql')
 // claimed the same key in database B. A reset() on B must keep that row. The two rows have different tokens, because a token starts as the
 // timestamp of the key's first claim, in microseconds.
 const DELETE = `WITH deleted AS (
-  DELETE FROM guard.idempotency_keys AS k USING unnest($1::text[], $2::text[], $3::bigint[], $4::bigint[]) WITH ORDINALITY AS own (scope, key, first, last, place)
+  DELETE FROM guard.idempotency_keys AS k
+  USING ROWS FROM (json_to_recordset($1::text::json) AS (scope text, key text, first bigint, last bigint))
+    WITH ORDINALITY AS own (scope, key, first, last, place)
   WHERE k.scope = own.scope AND k.key = own.key AND k.fence BETWEEN own.first AND own.last RETURNING own.place::int)
 SELECT coalesce(array_agg(place), '{}') AS places FROM deleted`
 
@@ -50,7 +52,7 @@ class ClaimedKeys {
   /** @param {Database} database @param {Source} source @param {number} timeout */
   async delete (database, source, timeout) {
     const entries = [...this.#entries]
-    const values = /** @type {const} */ (['scope', 'key', 'first', 'last']).map((column) => entries.map((entry) => entry[column]))
+    const values = [JSON.stringify(entries)]
     const { places } = await commitCall(source, { name: '', text: renameSchema(DELETE, database.schema), values }, timeout)
     for (const place of places) this.#entries.delete(entries[place - 1])
   }

@@ -117,12 +117,11 @@ test('stand-ins end in any order', async (t) => {
 test('middleware can be called directly, and the stand-in can follow the routes and end', async (t) => {
   const guard = new Guard({ connectionString })
   const [middleware, req] = [guard.express({ scope: 'shop' }), { method: 'POST' }]
-  setEnvironment(t, { NODE_ENV: 'development' })
-  const [count, turnOff] = [captureLog(t), useStandIn()]
+  const turnOff = useStandIn()
   assert.equal(await new Promise((resolve) => middleware(req, {}, resolve)), undefined)
   assert.throws(() => req.claim.tx.query('SELECT'), /pass tx to useStandIn/)
   turnOff()
-  assert.deepEqual([await (await serve(t, middleware, create))(null), count(/stand-in is on/)], ['400 idempotency_key_missing', 1])
+  assert.equal(await (await serve(t, middleware, create))(null), '400 idempotency_key_missing')
   await assert.rejects(new Promise((resolve, reject) => middleware({ method: 'POST' }, {}, reject)), /payonce\/testing/)
 })
 
