@@ -131,6 +131,6 @@ func (a *attempt) describe(response record, result Result, state string, got *ou
 	}
 	return statement{text: s.guard.statements[name], into: got.targets(), args: []any{
 		a.claim.Scope, r.key, a.fence, a.tookOver, r.target, r.hash[:], response.status, response.headers, response.bindBody(),
-		string(result), state, s.recovers, s.legacy, s.ttl.Seconds(), a.schema,
+		string(result), state, s.recovers, false /* p_store_408 */, s.ttl.Seconds(), a.schema,
 	}}
 }

@@ -1,13 +1,9 @@
 package guard
 
 import (
-	"cmp"
 	"net/http"
 	"reflect"
 	"strings"
-	"time"
-
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // Middleware returns net/http middleware that runs a handler once per key. It panics if the options are invalid. Put
@@ -18,39 +14,10 @@ import (
 // With Gin or Echo, use guardgin or guardecho instead. Those frameworks render errors after this middleware has
 // returned.
 func (g *Guard) Middleware(scope func(*http.Request) string, options ...Option) func(http.Handler) http.Handler {
-	return g.Route(options...).wrap(scope)
-}
-
-// Legacy implements the Guard type of package examples/middleware/nethttp, which is older than this package. Unlike
-// Guard.Middleware, Legacy runs a request unguarded if its scope is "", and stores a 408 response for replay. The
-// fields Recovers, Lease, TTL, Limit and Store work like the options of the same names.
-type Legacy struct {
-	Pool     *pgxpool.Pool
-	Scope    func(*http.Request) string
-	Recovers bool
-	Lease    time.Duration
-	TTL      time.Duration
-	Limit    int64
-	Store    []string
-	Schema   string
-}
-
-// Wrap guards a handler.
-func (l Legacy) Wrap(next http.Handler) http.Handler {
-	g, err := newGuard(cmp.Or(l.Schema, "guard"))
-	if err != nil {
-		panic(err)
-	}
-	g.claims = l.Pool
-	return g.Route(func(r *Route) {
-		r.legacy, r.recovers, r.lease, r.ttl, r.limit, r.store = true, l.Recovers, l.Lease, l.TTL, l.Limit, l.Store
-	}).wrap(l.Scope)(next)
-}
-
-func (s *Route) wrap(scope func(*http.Request) string) func(http.Handler) http.Handler {
 	if scope == nil {
 		panic("payonce: scope is required: it keeps one caller's responses from another")
 	}
+	s := g.Route(options...)
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			attempt, proceed := s.Begin(w, r, func() string { return scope(r) })
@@ -65,7 +32,7 @@ func (s *Route) wrap(scope func(*http.Request) string) func(http.Handler) http.H
 				next.ServeHTTP(attempt, r)
 				return nil
 			})
-			// If the handler wrote nothing, respond with 200 as net/http does, because existing programs rely on that.
+			// If the handler wrote nothing, respond with 200 as net/http does.
 			// Options such as JoinPool set s.strict, which makes a missing response a failure instead.
 			if attempt.Response().Status == 0 && !s.strict && !rendersErrorsLater(w) {
 				attempt.WriteHeader(http.StatusOK)

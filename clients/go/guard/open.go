@@ -109,8 +109,8 @@ func (a *attempt) claimKey(ctx, work context.Context) *outcome {
 	return &got
 }
 
-// resolveKey replaces a header that repeats one key with that key. The guard's SQL decides, because an earlier release
-// may have stored the whole header.
+// resolveKey replaces a header that repeats one key with that key. The guard's SQL decides, because a stored key
+// may be the whole header.
 func (a *attempt) resolveKey(ctx context.Context) (err error) {
 	s, key := a.route, ""
 	query := statement{text: s.guard.statements["resolve_key"], args: []any{a.claim.Scope, a.request.key}}

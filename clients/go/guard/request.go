@@ -137,10 +137,10 @@ func (s *Route) fingerprint(r *http.Request, key string, body []byte) (request, 
 		if read.hash, err = hashForm(r); err != nil {
 			return request{}, &outcome{name: "body_malformed"}
 		}
-		if !s.legacy && len(body) == 0 { // Only the legacy API needs the hash of the empty body, to match its old keys.
+		if len(body) == 0 { // The hash of the empty body would match every form.
 			read.rawHash = read.hash
 		}
-	} else if isConsumed(r, body) && !s.legacy {
+	} else if isConsumed(r, body) {
 		return request{}, reportConsumed(r)
 	}
 	if s.describeBody != nil {

@@ -26,7 +26,7 @@ type Route struct {
 	around                func(*Claim, func())
 	classify              func(Response) Result
 
-	recovers, optional, allowEmpty, legacy bool
+	recovers, optional, allowEmpty bool
 	// strict decides what happens if a handler returns without writing a response. If it is true, the request fails. If it
 	// is false, the response is 200, as in plain net/http.
 	strict           bool
@@ -40,7 +40,7 @@ type Route struct {
 // memory is the state that a route keeps between requests. Run creates a new Route for every job, so all jobs of a
 // guard share one memory.
 type memory struct {
-	warned, warnedUnused, warnedScope sync.Once
+	warnedUnused, warnedScope sync.Once
 	// beginsLate remembers whether the last request that claimed a key had to delay BEGIN until its handler's first
 	// statement (see mustBeginLate). If so, the next request delays BEGIN too. If not, the next request sends BEGIN
 	// together with its claim. Should the claim's result show that a delay was needed, the guard rolls back the empty
@@ -99,12 +99,6 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 		return nil, true
 	}
 	ctx, scope := context.WithoutCancel(r.Context()), findScope()
-	if scope == "" && s.legacy {
-		s.warned.Do(func() {
-			slog.Warn("payonce: a request without a scope is not guarded; Guard.Middleware rejects such requests")
-		})
-		return nil, true
-	}
 	standsIn := testmode.IsStandingIn()
 	var read request
 	var instead *outcome

@@ -32,8 +32,6 @@ func TestInstallGo(t *testing.T) {
 	_, install, _ := strings.Cut(p.readBlock("clients/go/README.md", " install\n"), "\n")
 	p.run("mkdir fetched; cd fetched; go mod init fetched; cp ../main.go .\n" +
 		p.readSpan("clients/go/README.md", "go get") + "\n" + install + "go build")
-	p.run(`mkdir earlier; cd earlier; go mod init earlier
-		go get github.com/payonce/payonce/examples/middleware/nethttp; go build github.com/payonce/payonce/examples/middleware/nethttp`)
 
 	// Build and run the app in clients/go/docs/gin.md, with the same dependency versions as the tutorial apps.
 	source := p.readBlock("clients/go/docs/gin.md", "gin.Default()")
@@ -68,17 +66,9 @@ func (client) Charge(ctx context.Context, key string) (string, error) {
 	request, _ := http.NewRequestWithContext(ctx, "POST", os.Getenv("PROVIDER")+"/"+key, nil)
 	http.DefaultClient.Do(request)
 	return "", context.DeadlineExceeded
-}
-
-func (client) ListCharges(_ context.Context, key string) ([]string, error) {
-	response, err := http.Get(os.Getenv("PROVIDER") + "/" + key)
-	if err != nil || response.StatusCode != 200 {
-		return nil, err
-	}
-	return []string{"charge " + key}, nil
 }`
 
-// checkGoExamples runs the README's examples and 0.7.0's checkout with a provider whose charges time out.
+// checkGoExamples runs the README's examples with a provider whose charges time out.
 func checkGoExamples(t *testing.T, p *project) {
 	const page, place, serve = "clients/go/README.md", "// Call your payment provider here.", "log.Fatal(http.Listen"
 	var blocks []string
@@ -86,15 +76,11 @@ func checkGoExamples(t *testing.T, p *project) {
 		blocks = append(blocks, p.readBlock(page, text))
 		require.Equal(t, blocks[len(blocks)-1], p.readBlock("clients/go/README.zh-CN.md", text))
 	}
-	const released = releasedPages + "go.txt"
-	blocks = append(blocks, p.readBlock(released, `"POST /purchases"`))
-	reconciler := p.readBlock(released, "guard.Reconcile(")
 	p.write("examples/provider.go", goProvider)
 	p.write("examples/main.go", strings.NewReplacer(
 		place, `if _, err := provider.Charge(r.Context(), "first"); err != nil { w.WriteHeader(500); return }`,
-		`"time"`, `"time"; "github.com/jackc/pgx/v5"`,
-		serve, blocks[1]+blocks[2]+strings.Replace(reconciler, "time.Minute", "time.Second", 1)+serve).Replace(blocks[0]))
-	p.run(p.readBlock(page, "CREATE TABLE orders") + p.readBlock(released, "CREATE TABLE purchases") + "cd examples; go build")
+		serve, blocks[1]+serve).Replace(blocks[0]))
+	p.run(p.readBlock(page, "CREATE TABLE orders") + "cd examples; go build")
 	psp := &provider{calls: map[string][]string{}}
 	server := httptest.NewServer(psp)
 	defer server.Close()
@@ -102,21 +88,13 @@ func checkGoExamples(t *testing.T, p *project) {
 	require.NoError(t, err)
 	defer app.Kill()
 	for path, summaries := range map[string][]string{
-		"/charges": {"500", "409 outcome_unknown", "409 outcome_unknown"}, "/orders": {"201", "201 replay"}, "/purchases": {"500", "201", "201 replay"},
+		"/charges": {"500", "409 outcome_unknown", "409 outcome_unknown"}, "/orders": {"201", "201 replay"},
 	} {
 		(&target{App: app}).expect(t, newRequest(path).with("X-Tenant", "acme").with("X-User", "alice"), summaries...)
 	}
-	s, left := &target{App: app}, newRequest("/purchases").with("X-Tenant", "acme").with("X-User", "bob")
-	s.expect(t, left, "500")
-	p.run(`psql -c 'UPDATE guard.idempotency_keys SET due_at = now() WHERE note IS NOT NULL' "$DATABASE_URL"`)
-	await(t, "both purchases are reconciled", func() bool {
-		return p.run(`psql -XAtc 'SELECT count(verdict) FROM guard.idempotency_keys' "$DATABASE_URL"`) == "2"
-	})
-	s.expect(t, left, "201 replay")
-	require.Equal(t, "f\nf", p.run(`psql -XAtc 'SELECT needs_refund FROM purchases' "$DATABASE_URL"`))
 	psp.mu.Lock()
 	defer psp.mu.Unlock()
-	require.Len(t, psp.calls, 3)
+	require.Len(t, psp.calls, 1)
 	for key, charges := range psp.calls {
 		require.Len(t, charges, 1, key)
 	}

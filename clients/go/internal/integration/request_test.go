@@ -75,7 +75,7 @@ func TestRepeatedKeyRunsOnce(t *testing.T) {
 		k := f.key
 		for _, c := range [][2]string{
 			{k + ", " + k, "201"}, {k, "201 replay"}, {k + "," + k + " ," + k, "201 replay"},
-			{`"` + k + "2, " + k + `2"`, "201"}, {k + "2, " + k + "2", "201 replay"}, // as an earlier release stored it
+			{`"` + k + "2, " + k + `2"`, "201"}, {k + "2, " + k + "2", "201 replay"}, // a stored key with a comma
 			{k + ",a", "201"}, {k + ",a", "201 replay"},
 		} {
 			if got := f.send(handler, c[0]); got != c[1] {

@@ -5,8 +5,7 @@ go 1.25.0
 require (
 	github.com/go-chi/chi/v5 v5.5.0
 	github.com/jackc/pgx/v5 v5.12.0
-	github.com/payonce/payonce/clients/go v0.0.0-20270102045318-23f0add057d3
-	github.com/payonce/payonce/examples/middleware/nethttp v0.0.0
+	github.com/payonce/payonce/clients/go v0.0.0
 )
 
 require (
@@ -18,5 +17,3 @@ require (
 )
 
 replace github.com/payonce/payonce/clients/go => ../../../../../clients/go
-
-replace github.com/payonce/payonce/examples/middleware/nethttp => ../../../../../examples/middleware/nethttp

@@ -19,7 +19,6 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/clients/go/guard"
-	idempotency "github.com/payonce/payonce/examples/middleware/nethttp"
 )
 
 var isUpstream = os.Getenv("UPSTREAM") != ""
@@ -33,31 +32,26 @@ func main() {
 	if limit, err := time.ParseDuration(os.Getenv("CLAIM_TIMEOUT") + "s"); err == nil {
 		g.SetClaimTimeout(limit)
 	}
-	config.ConnConfig.OnNotice = idempotency.OnNotice
 	pool := must(pgxpool.NewWithConfig(context.Background(), config))
 	router := chi.NewRouter()
 	router.Use(middleware.Recoverer, middleware.SetHeader("Access-Control-Allow-Origin", "*"), middleware.Compress(1), authenticate)
-	wrap := func(handler http.HandlerFunc, legacy idempotency.Guard, options ...guard.Option) http.Handler {
-		legacy.Pool, legacy.Scope, legacy.Schema = pool, identify, os.Getenv("SCHEMA")
-		switch {
-		case isUpstream:
+	wrap := func(handler http.HandlerFunc, options ...guard.Option) http.Handler {
+		if isUpstream {
 			return handler
-		case os.Getenv("LEGACY") != "":
-			return legacy.Wrap(handler)
 		}
 		return g.Middleware(identify, options...)(handler)
 	}
 	for path, handler := range map[string]http.HandlerFunc{"/charges": charge, "/echo": echo, "/uploads": upload, "/capture": capture, "/unscoped": capture} {
-		router.Handle(path, wrap(handler, idempotency.Guard{}))
+		router.Handle(path, wrap(handler))
 	}
-	router.Handle("/short-lease", wrap(charge, idempotency.Guard{Lease: time.Second}, guard.Lease(time.Second)))
-	router.Handle("/recovering", wrap(charge, idempotency.Guard{Recovers: true}, guard.Recovers()))
-	router.Handle("/orders", wrap(charge, idempotency.Guard{}, guard.Transaction()))
-	router.Handle("/orders/durable", wrap(charge, idempotency.Guard{}, guard.Transaction(), guard.DurableClaim()))
-	router.Handle("/orders/short-lease", wrap(charge, idempotency.Guard{}, guard.Transaction(), guard.Lease(time.Second)))
-	router.Handle("/waiting", wrap(charge, idempotency.Guard{}, guard.Wait(time.Minute)))
-	router.Handle("/waiting/briefly", wrap(charge, idempotency.Guard{}, guard.Wait(300*time.Millisecond)))
-	router.Handle("/orders/waiting", wrap(charge, idempotency.Guard{}, guard.Transaction(), guard.Wait(time.Minute)))
+	router.Handle("/short-lease", wrap(charge, guard.Lease(time.Second)))
+	router.Handle("/recovering", wrap(charge, guard.Recovers()))
+	router.Handle("/orders", wrap(charge, guard.Transaction()))
+	router.Handle("/orders/durable", wrap(charge, guard.Transaction(), guard.DurableClaim()))
+	router.Handle("/orders/short-lease", wrap(charge, guard.Transaction(), guard.Lease(time.Second)))
+	router.Handle("/waiting", wrap(charge, guard.Wait(time.Minute)))
+	router.Handle("/waiting/briefly", wrap(charge, guard.Wait(300*time.Millisecond)))
+	router.Handle("/orders/waiting", wrap(charge, guard.Transaction(), guard.Wait(time.Minute)))
 	router.Post("/jobs", func(w http.ResponseWriter, r *http.Request) { serveJob(g, w, r) })
 	router.Handle("/held", wrap(func(w http.ResponseWriter, r *http.Request) {
 		id := readOrder(r).ID
@@ -67,11 +61,11 @@ func main() {
 			return insert(r.Context(), tx, id)
 		}))
 		w.WriteHeader(http.StatusCreated)
-	}, idempotency.Guard{Recovers: true}, guard.Recovers()))
+	}, guard.Recovers()))
 	router.With(middleware.Timeout(time.Millisecond)).Handle("/deadline",
-		wrap(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }, idempotency.Guard{}))
-	guarded := wrap(capture, idempotency.Guard{})
-	router.Handle("/twice", wrap(guarded.ServeHTTP, idempotency.Guard{}))
+		wrap(func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }))
+	guarded := wrap(capture)
+	router.Handle("/twice", wrap(guarded.ServeHTTP))
 	router.Post("/parsed", func(w http.ResponseWriter, r *http.Request) {
 		r.FormValue("csrf")
 		must(io.Copy(io.Discard, r.Body))
@@ -120,9 +114,9 @@ func readOrder(r *http.Request) (o order) {
 
 func charge(w http.ResponseWriter, r *http.Request) {
 	o := readOrder(r)
-	claim := &idempotency.Claim{Recovered: r.Header.Get("Idempotency-Recovered") != "", DownstreamKey: r.Header.Get("Idempotency-Downstream-Key")}
+	claim := &guard.Claim{Recovered: r.Header.Get("Idempotency-Recovered") != "", DownstreamKey: r.Header.Get("Idempotency-Downstream-Key")}
 	if !isUpstream {
-		claim = idempotency.Of(r)
+		claim = guard.Of(r)
 	}
 	if claim.Tx != nil {
 		check(insert(r.Context(), claim.Tx, o.ID))
