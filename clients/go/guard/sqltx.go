@@ -4,10 +4,6 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
-
-	"github.com/jackc/pgx/v5"
-
-	"github.com/payonce/payonce/clients/go/internal/goroutine"
 )
 
 // SQLTransaction is a transaction of database/sql, such as *sql.Tx, *sqlx.Tx or *SQLTx. A pool, such as *sql.DB, does
@@ -51,12 +47,10 @@ func (t *SQLTx) ExecContext(ctx context.Context, query string, args ...any) (res
 // QueryContext runs a query.
 func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (rows *sql.Rows, err error) {
 	err = t.level.use(ctx, query, func() (err error) {
-		if rows, err = t.conn.QueryContext(ctx, query, args...); err == nil { //nolint:rowserrcheck,sqlclosecheck // the caller reads and closes them
-			t.trackRows(rows.Close, func() bool {
-				_, closed := rows.Columns()
-				return closed == nil
-			})
-		}
+		t.level.tx.trackRows(ctx, func(ctx context.Context) *sql.Rows {
+			rows, err = t.conn.QueryContext(ctx, query, args...) //nolint:rowserrcheck,sqlclosecheck // the caller does
+			return rows
+		})
 		return err
 	})
 	return rows, err
@@ -65,33 +59,16 @@ func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (ro
 // QueryRowContext runs a query that returns at most one row.
 func (t *SQLTx) QueryRowContext(ctx context.Context, query string, args ...any) (found *sql.Row) {
 	err := t.level.use(ctx, query, func() error {
-		found = t.conn.QueryRowContext(ctx, query, args...)
-		t.trackRows(func() error { return found.Scan() }, t.isBusy) // A Row does not tell whether it is open.
+		t.level.tx.trackRows(ctx, func(ctx context.Context) *sql.Rows {
+			found = t.conn.QueryRowContext(ctx, query, args...)
+			return findRows(found)
+		})
 		return nil
 	})
 	if err != nil {
 		return newFailedRow(ctx, err)
 	}
 	return found
-}
-
-// trackRows records a query's open rows, which the end of the transaction must wait for or close.
-func (t *SQLTx) trackRows(closeRows func() error, isOpen func() bool) {
-	tx := t.level.tx
-	tx.closers, tx.mayBeBusy, tx.isReading = append(tx.closers, closeRows), true, nil
-	// Once the handler has returned, nobody reads the rows of its own goroutine.
-	if !goroutine.IsInside(func(claim *Claim) bool { return claim.attempt.tx == tx }) {
-		tx.isReading = isOpen
-	}
-}
-
-// isBusy reports whether the connection has an unread result. Only pgx reveals that.
-func (t *SQLTx) isBusy() (isBusy bool) {
-	_ = t.conn.withPgx(func(conn *pgx.Conn) error {
-		isBusy = conn.PgConn().IsBusy()
-		return nil
-	})
-	return isBusy
 }
 
 // newFailedRow returns a Row that reports err. Only database/sql can create a Row, so it queries a pool whose connector

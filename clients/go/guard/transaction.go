@@ -2,22 +2,19 @@ package guard
 
 import (
 	"context"
+	"database/sql"
 	"log/slog"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
 	"github.com/payonce/payonce/clients/go/internal/late"
 )
-
-// readerTimeout is how long the end of a transaction waits for rows that another goroutine is reading.
-const readerTimeout = 2 * time.Second
 
 // boundaries are the commands that begin and end the guard's transactions. beginCall begins a transaction that
 // contains only a call of the guard's SQL. When the handler sends ROLLBACK, the guard runs undo instead. undo discards
@@ -66,9 +63,8 @@ type transaction struct {
 	isExposed bool
 	// mayBeBusy means that the handler has run a database/sql query whose rows may still be open.
 	mayBeBusy bool
-	// isReading reports whether the rows of the latest database/sql query are still open. It is nil if the handler's own
-	// goroutine ran that query.
-	isReading func() bool
+	// lentRows are the database/sql rows of goroutines other than the handler's own.
+	lentRows []*sql.Rows
 	// isUndone means that the handler has run a ROLLBACK statement. rolledBack means that it has called the Rollback
 	// method.
 	used, isUndone, rolledBack, detached bool
@@ -175,7 +171,7 @@ func (t *transaction) detach(ctx context.Context) (used bool) {
 	defer t.turns.takeLast(ctx)()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.awaitReader(ctx)
+	t.awaitReaders()
 	t.closeResults()
 	for _, endTurn := range t.openLevels {
 		slog.WarnContext(ctx, "payonce: a nested transaction was neither committed nor rolled back; its writes share the request's result")
@@ -183,21 +179,6 @@ func (t *transaction) detach(ctx context.Context) (used bool) {
 	}
 	t.detached, t.openLevels = true, nil
 	return t.used
-}
-
-// awaitReader lets another goroutine finish reading its rows. If they were closed under it, GORM would report that the
-// record does not exist.
-func (t *transaction) awaitReader(ctx context.Context) {
-	if t.isReading == nil {
-		return
-	}
-	for deadline := time.Now().Add(readerTimeout); t.isReading() && time.Now().Before(deadline); {
-		time.Sleep(time.Millisecond)
-	}
-	if t.isReading() {
-		slog.WarnContext(ctx, "payonce: the commit closed rows that another goroutine was still reading, "+
-			"so its loop ends early and without an error; read all rows before any slow work")
-	}
 }
 
 func (t *transaction) isDetached() bool {
@@ -213,7 +194,7 @@ func (t *transaction) closeResults() {
 	for _, closeResult := range t.closers {
 		_ = closeResult()
 	}
-	t.closers, t.isReading = nil, nil
+	t.closers, t.lentRows = nil, nil
 }
 
 // commit runs the given statements and then commits. If a statement fails, nothing is committed.

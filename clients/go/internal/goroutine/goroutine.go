@@ -4,7 +4,6 @@ package goroutine
 import (
 	"bytes"
 	"fmt"
-	"hash/maphash"
 	"reflect"
 	"regexp"
 	"runtime"
@@ -18,9 +17,6 @@ var (
 	// marks maps a goroutine's ID to a []any of the values that Mark has attached to it, innermost first.
 	marks     sync.Map
 	markCount atomic.Int64
-	// ownStacks has the hashes of the call stacks that IsInside has accepted.
-	ownStacks sync.Map
-	seed      = maphash.MakeSeed()
 )
 
 // Unsupported is nil if ReadID works with this version of Go.
@@ -64,7 +60,7 @@ func ListMarks[T any]() (found []T) {
 	if markCount.Load() == 0 {
 		return nil
 	}
-	if isFound, isComplete := findMark(new(callStack)); !isFound && isComplete {
+	if isFound, isComplete := findMark(); !isFound && isComplete {
 		return nil
 	}
 	stored, _ := marks.Load(ReadID())
@@ -77,29 +73,12 @@ func ListMarks[T any]() (found []T) {
 	return found
 }
 
-// IsInside reports whether the current goroutine has a mark that isOwn accepts. To spare each call a ReadID, it assumes
-// that a call stack which has led to such a mark always does.
-func IsInside[T any](isOwn func(T) bool) bool {
-	var stack callStack
-	isFound, isComplete := findMark(&stack)
-	hash := maphash.Comparable(seed, stack)
-	if _, isKnown := ownStacks.Load(hash); isKnown || !isFound && isComplete {
-		return isKnown
-	}
-	isInside := slices.ContainsFunc(ListMarks[T](), isOwn)
-	if isInside && isComplete {
-		ownStacks.Store(hash, nil)
-	}
-	return isInside
-}
-
-type callStack [128]uintptr
-
 // maxMarkSize is far more than the size of Mark's machine code, in bytes.
 const maxMarkSize = 1 << 16
 
 // findMark looks for Mark on the calling goroutine's stack. The search is incomplete if the stack is too deep.
-func findMark(callers *callStack) (isFound, isComplete bool) {
+func findMark() (isFound, isComplete bool) {
+	var callers [128]uintptr
 	count, entry := runtime.Callers(2, callers[:]), reflect.ValueOf(Mark).Pointer()
 	return slices.ContainsFunc(callers[:count], func(caller uintptr) bool {
 		if caller < entry || caller > entry+maxMarkSize { // This spares most callers the slower look-up.

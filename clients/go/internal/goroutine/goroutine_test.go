@@ -23,13 +23,12 @@ func TestEachGoroutineFindsItsOwnMarks(t *testing.T) {
 		go func() {
 			defer ended.Done()
 			outer, inner := new(int), new(int)
-			isOuter, isNil := func(mark *int) bool { return mark == outer }, func(mark *int) bool { return mark == nil }
 			check := func() {
 				marked.Done()
 				marked.Wait()
 				isShared := make(chan bool)
-				go descend(depth, func() { isShared <- ListMarks[any]() != nil || IsInside(isOuter) })
-				if <-isShared || IsInside(isNil) || !IsInside(isOuter) || !slices.Equal(ListMarks[*int](), []*int{inner, outer}) {
+				go descend(depth, func() { isShared <- ListMarks[any]() != nil })
+				if <-isShared || !slices.Equal(ListMarks[*int](), []*int{inner, outer}) {
 					t.Errorf("the goroutine with %d more frames was not recognized", depth)
 				}
 			}
@@ -39,20 +38,5 @@ func TestEachGoroutineFindsItsOwnMarks(t *testing.T) {
 	ended.Wait()
 	for id := range marks.Range {
 		t.Errorf("goroutine %s is still marked", id)
-	}
-}
-
-func TestACallStackIsCheckedOnce(t *testing.T) {
-	ownStacks.Clear()
-	checks := 0
-	Mark(new(int), func() {
-		for range 3 {
-			if !IsInside(func(*int) bool { checks++; return true }) {
-				t.Error("the mark was not found")
-			}
-		}
-	})
-	if checks != 1 {
-		t.Errorf("the mark was checked %d times", checks)
 	}
 }

@@ -153,22 +153,28 @@ func TestLateStatementOfATenantFails(t *testing.T) {
 	f.expect(nil, 0)
 }
 
-func TestCommitWaitsForRowsThatAGoroutineReads(t *testing.T) {
-	const query = "SELECT order_id FROM orders WHERE order_id = $1"
-	for name, open := range map[string]func(context.Context, *guard.SQLTx, string) (read func() error){
-		"Query": func(ctx context.Context, tx *guard.SQLTx, id string) func() error {
-			rows := must(tx.QueryContext(ctx, query, id)) //nolint:rowserrcheck // the returned function does
-			return func() error {
-				defer func() { _ = rows.Close() }()
-				rows.Next()
-				return errors.Join(rows.Scan(new(string)), rows.Err())
+const selectOrder = "SELECT order_id FROM orders WHERE order_id = $1"
+
+// openers run a query for an order, and leave its rows open until read is called.
+var openers = map[string]func(context.Context, *guard.SQLTx, string) (read func() error){
+	"Query": func(ctx context.Context, tx *guard.SQLTx, id string) func() error {
+		rows := must(tx.QueryContext(ctx, selectOrder, id)) //nolint:rowserrcheck // the returned function does
+		return func() error {
+			defer func() { _ = rows.Close() }()
+			if !rows.Next() {
+				return cmp.Or(rows.Err(), sql.ErrNoRows)
 			}
-		},
-		"QueryRow": func(ctx context.Context, tx *guard.SQLTx, id string) func() error {
-			row := tx.QueryRowContext(ctx, query, id)
-			return func() error { return row.Scan(new(string)) }
-		},
-	} {
+			return rows.Scan(new(string))
+		}
+	},
+	"QueryRow": func(ctx context.Context, tx *guard.SQLTx, id string) func() error {
+		row := tx.QueryRowContext(ctx, selectOrder, id)
+		return func() error { return row.Scan(new(string)) }
+	},
+}
+
+func TestCommitWaitsForRowsThatAGoroutineReads(t *testing.T) {
+	for name, open := range openers {
 		run(t, name, func(f *fixture) {
 			opened, ended := make(chan struct{}), make(chan error, 1)
 			f.expect(f.serve(func(ctx context.Context) error {
@@ -187,25 +193,35 @@ func TestCommitWaitsForRowsThatAGoroutineReads(t *testing.T) {
 	}
 }
 
+// A shared loader reads first through its own request's transaction, and then through another's, from one call stack.
 func TestCommitWaitsForRowsThatAnotherHandlerReads(t *testing.T) {
-	f := newFixture(t)
-	other := newFixture(t)
-	work, opened, ended := make(chan context.Context), make(chan struct{}), make(chan struct{})
+	f, other := newFixture(t), newFixture(t)
+	work, opened, ended := make(chan context.Context), make(chan struct{}, 2), make(chan struct{})
 	go func() {
 		defer close(ended)
-		other.expect(other.serve(func(own context.Context) error {
-			other.insert(own)
-			ctx := <-work
-			rows := must(guard.FromContext(ctx).SQL.QueryContext(ctx, "SELECT 1")) //nolint:rowserrcheck // checked below
-			defer func() { _ = rows.Close() }()
-			close(opened)
-			time.Sleep(50 * time.Millisecond)
-			rows.Next()
-			return errors.Join(rows.Scan(new(int)), rows.Err())
+		other.expect(other.serve(func(ctx context.Context) error {
+			other.insert(ctx)
+			for i := range 2 {
+				if i == 1 {
+					ctx = <-work
+				}
+				rows := must(guard.FromContext(ctx).SQL.QueryContext(ctx, "SELECT generate_series(1, 3)"))
+				opened <- struct{}{}
+				time.Sleep(50 * time.Millisecond)
+				count := 0
+				for rows.Next() {
+					count++
+				}
+				if err := errors.Join(rows.Err(), rows.Close()); err != nil || count != 3 { //nolint:sqlclosecheck // a loop
+					t.Errorf("read %d got %d of 3 rows, and the error %v", i+1, count, err)
+				}
+			}
+			return nil
 		}, guard.JoinDB(other.db)), 1, "201")
 	}()
 	f.expect(f.serve(func(ctx context.Context) error {
 		f.insert(ctx)
+		<-opened
 		work <- ctx
 		<-opened
 		return nil
@@ -213,23 +229,23 @@ func TestCommitWaitsForRowsThatAnotherHandlerReads(t *testing.T) {
 	<-ended
 }
 
-func TestRowsThatTheCommitClosesAreLogged(t *testing.T) {
-	f := newFixture(t)
-	log, opened := f.captureLog(), make(chan struct{})
-	f.expect(f.serve(func(ctx context.Context) error {
-		f.insert(ctx)
-		go func() {
-			tx := guard.FromContext(ctx).SQL
-			rows := must(tx.QueryContext(ctx, "SELECT generate_series(1, 3)")) //nolint:rowserrcheck // left open
-			defer func() { _ = rows.Close() }()
-			rows.Next()
-			close(opened)
-			<-t.Context().Done()
-		}()
-		<-opened
-		return nil
-	}, guard.JoinDB(f.db)), 1, "201")
-	f.expectLog(log, 1, "another goroutine was still reading")
+func TestRowsThatTheCommitClosesReportAnError(t *testing.T) {
+	for name, open := range openers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f, opened := newFixture(t), make(chan func() error)
+			var read func() error
+			f.expect(f.serve(func(ctx context.Context) error {
+				f.insert(ctx)
+				go func() { opened <- open(ctx, guard.FromContext(ctx).SQL, f.key) }()
+				read = <-opened
+				return nil
+			}, guard.JoinDB(f.db)), 1, "201")
+			if err := read(); !errors.Is(err, context.Canceled) {
+				t.Errorf("the slow reader got %v", err)
+			}
+		})
+	}
 }
 
 func TestCommitDoesNotWaitForTheHandlersOwnRows(t *testing.T) {
