@@ -34,7 +34,8 @@ func main() {
 	router := gin.New()
 	router.POST("/unguarded", handle(plain))
 	router.POST("/transaction", guardgin.Record, guardgin.Middleware(g, readUser, guardgorm.Join(guarded)), handle(guarded))
-	router.POST("/separate", guardgin.Record, guardgin.Middleware(g, readUser), handle(plain))
+	separate := guardgin.Middleware(g, readUser)
+	router.POST("/separate", guardgin.StoreResponses, guardgin.Record, separate, handle(plain))
 	note := guard.Note(func(r *http.Request, _ []byte) any {
 		return map[string]string{"kind": "checkout", "order": r.Header.Get("Idempotency-Key")}
 	})

@@ -2,6 +2,7 @@
 //
 //	g, err := guard.New(ctx, os.Getenv("DATABASE_URL"))
 //	mux.Handle("POST /charges", authenticate(g.Middleware(userID)(charge)))
+//	err = http.ListenAndServe(address, guard.StoreResponses(mux))
 //	id, replayed, err := guard.Run(ctx, g, "billing:payouts", payout.ID, payout, transfer)
 //
 // For the full documentation, see https://github.com/payonce/payonce/blob/main/docs/middleware.md.

@@ -48,7 +48,7 @@ func Join(db any) Option {
 // stored response.
 //
 // After a crash or a 5xx response, a retry may run the handler again, which repeats any work outside the transaction.
-// Calls to other services should therefore send Claim.DownstreamKey as their idempotency key.
+// A route that calls a provider therefore also needs Recovers, and a handler that checks Claim.Recovered.
 //
 // If existing code expects a pool, give it WrapPool(pool), so that its statements run in this transaction.
 func JoinPool(pool *pgxpool.Pool) Option {

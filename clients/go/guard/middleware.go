@@ -8,6 +8,7 @@ import (
 
 // Middleware returns net/http middleware that runs a handler once per key. It panics if the options are invalid. Put
 // it after authentication, because scope must identify the caller. If scope returns "", the request is rejected.
+// A route without a transaction must be inside [StoreResponses].
 //
 // A client that disconnects does not cancel the handler's context. A deadline on the request's context still applies.
 //

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -10,8 +11,8 @@ import (
 	"github.com/payonce/payonce/clients/go/internal/testmode"
 )
 
-// OnceIn records a key in tx, and remembers it for ttl. It returns true if the key is new or has expired. If it
-// returns true, do the work in tx, so that the work and the key commit together.
+// OnceIn records a key in tx, and remembers it for ttl, or for 1,095 days if ttl is 0. It returns true if the key is
+// new or has expired. If it returns true, do the work in tx, so that the work and the key commit together.
 // OnceIn protects only writes to this database. For work that calls another service, use Run.
 func (g *Guard) OnceIn(ctx context.Context, tx pgx.Tx, scope, key string, ttl time.Duration) (first bool, err error) {
 	return g.once(ctx, queryPgx(tx), scope, key, ttl)
@@ -26,6 +27,7 @@ func (g *Guard) once(ctx context.Context, query queryFunc, scope, key string, tt
 	if testmode.IsStandingIn() {
 		return true, nil
 	}
+	ttl = cmp.Or(ttl, defaultJobTTL)
 	if err = query(ctx, g.statements["once"], scope, key, ttl.Seconds()).Scan(&first); isMissingSQL(err) {
 		err = fmt.Errorf("the schema %s lacks the guard's SQL; run `payonce-guard install` or its migration: %w", g.schema, err)
 	}
@@ -33,7 +35,7 @@ func (g *Guard) once(ctx context.Context, query queryFunc, scope, key string, tt
 }
 
 // Once runs work and records the key, both in one new transaction. Until ttl has passed, later calls with the same
-// scope and key skip work. Once reports whether work ran and committed.
+// scope and key skip work. A ttl of 0 means 1,095 days. Once reports whether work ran and committed.
 // If work fails, its writes and the key roll back, and a retry runs work again. A rollback cannot undo a call to
 // another service, so use Run for such work.
 func (g *Guard) Once(ctx context.Context, scope, key string, ttl time.Duration, work func(pgx.Tx) error) (bool, error) {

@@ -20,7 +20,7 @@ func Recovers() Option { return func(r *Route) { r.recovers = true } }
 // The guard renews the lease while the handler runs, for up to ten times its length.
 func Lease(length time.Duration) Option { return func(r *Route) { r.lease = length } }
 
-// TTL sets how long a response is replayed. The default is a day, and 30 days for Run.
+// TTL sets how long a response is replayed. The default is a day, and 1,095 days for Run.
 func TTL(length time.Duration) Option { return func(r *Route) { r.ttl = length } }
 
 // Wait lets a duplicate wait this long for the first attempt's response. By default a duplicate does not wait: a

@@ -40,7 +40,7 @@ type Route struct {
 // memory is the state that a route keeps between requests. Run creates a new Route for every job, so all jobs of a
 // guard share one memory.
 type memory struct {
-	warnedUnused, warnedScope sync.Once
+	warned, warnedUnused, warnedScope sync.Once
 	// beginsLate remembers whether the last request that claimed a key had to delay BEGIN until its handler's first
 	// statement (see mustBeginLate). If so, the next request delays BEGIN too. If not, the next request sends BEGIN
 	// together with its claim. Should the claim's result show that a delay was needed, the guard rolls back the empty
@@ -83,6 +83,8 @@ func (g *Guard) newRoute(defaultTTL time.Duration, learned *memory, options []Op
 		return nil, errors.New("TenantSchema needs a route with a transaction")
 	case s.connect != nil && goroutine.Unsupported != nil:
 		return nil, goroutine.Unsupported
+	case s.db != nil && errNoRowsField != nil:
+		return nil, errNoRowsField
 	}
 	return s, s.invalid
 }
@@ -94,8 +96,7 @@ func (s *Route) Surround(around func(claim *Claim, handler func())) { s.around =
 // Attempt.End. If attempt is nil and proceed is true, run the handler unguarded. If proceed is false, Begin has already
 // sent a replay or an error response.
 func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() string) (attempt *Attempt, proceed bool) {
-	switch r.Method {
-	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
+	if isSafeMethod(r) {
 		return nil, true
 	}
 	ctx, scope := context.WithoutCancel(r.Context()), findScope()
@@ -118,10 +119,18 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 		outer.Release()
 		panic("payonce: this request is guarded twice")
 	}
-	a := &Attempt{recorder: recorder{w: w, header: w.Header().Clone()}, incoming: r, ctx: ctx}
+	a := &Attempt{recorder: recorder{w: w, header: w.Header().Clone()}, incoming: r, url: *r.URL, ctx: ctx}
 	a.route, a.request, a.label = s, read, slog.String("path", r.URL.Path)
 	a.claim = Claim{Key: read.key, attempt: &a.attempt, Scope: scope}
+	if s.connect == nil {
+		a.marker, _ = ctx.Value(markerKey{}).(*marker)
+	}
 	switch {
+	case s.connect == nil && a.marker == nil && !standsIn && testmode.Resets.Load() == 0:
+		slog.ErrorContext(ctx, "payonce: the request has not passed through StoreResponses, so the handler did not "+
+			"run; serve guard.StoreResponses(router), or first register guardgin.StoreResponses in Gin, or "+
+			"guardecho.StoreResponses in Echo", a.label)
+		instead = &outcome{name: "failed"}
 	case instead != nil:
 	case !a.findTenant(ctx) && !standsIn:
 		instead = &outcome{name: "scope_missing"}
@@ -137,6 +146,14 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 		return nil, false
 	}
 	return a, true
+}
+
+func isSafeMethod(r *http.Request) bool {
+	switch r.Method {
+	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
+		return true
+	}
+	return false
 }
 
 // limitPoolWait returns how long a request waits for a connection.

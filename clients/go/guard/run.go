@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	defaultJobTTL = 30 * day
+	// defaultJobTTL outlasts the redeliveries of every provider. Once uses it too.
+	defaultJobTTL = 1095 * day
 	resultHeaders = `{"Content-Type":"application/json"}`
 	maxKeyLength  = 255
 )
@@ -25,7 +26,7 @@ const (
 // protects any function, such as a payout job, in the same way that Middleware protects a handler.
 //
 // The key is a business ID of 1 to 255 characters. A later call with the same key must pass equal arguments. The
-// options are JobNote, Recovers, Lease, TTL (30 days by default), Limit, Wait and those that join a transaction.
+// options are JobNote, Recovers, Lease, TTL (1,095 days by default), Limit, Wait and those that join a transaction.
 //
 // Even the first call returns the value decoded from the stored JSON, so that all callers get the same value.
 // Unexported fields are therefore zero, and a number in an interface is a json.Number. If work calls Claim.Release and

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"runtime/debug"
 	"time"
 )
@@ -18,6 +19,8 @@ type Attempt struct {
 	recorder
 	attempt
 	incoming *http.Request
+	// url is a copy of the request's, because a router may change that before it redirects.
+	url url.URL
 	// ctx has the values of the request's context, but is not cancelled with it.
 	ctx context.Context
 
@@ -26,10 +29,32 @@ type Attempt struct {
 	failed, responded bool
 	// wasCancelled means that the guard cancelled the handler's context (see cancelIfOrphaned).
 	wasCancelled bool
+	// isReplaced means that a second status has replaced a success before End.
+	isReplaced bool
+
+	// marker is the innermost StoreResponses of a route without a transaction. Only under guardtest can it be missing.
+	marker *marker
+	// isHeld means that the marker has taken over a success. stored is that response, and earlierHeader has the headers
+	// that middleware had set before it.
+	isHeld        bool
+	stored        record
+	earlierHeader http.Header
+}
+
+// WriteHeader records the status. On a route without a transaction, a later failure or redirect replaces a success, and
+// leaves the key in doubt: that is how middleware reports a failed commit.
+func (a *Attempt) WriteHeader(status int) {
+	isOpen := a.route.connect == nil && a.status != 0 && a.status < http.StatusBadRequest && !a.isReplaced
+	if isOpen && replaces(a.status, status) {
+		a.status, a.body, a.isReplaced = 0, nil, true
+		a.header.Del("Content-Length")
+	}
+	a.recorder.WriteHeader(status)
 }
 
 // Run calls the handler with a request that carries the claim, and returns its error. After an
-// error or a panic, the framework's error handler may still write a response before End.
+// error or a panic, the framework's error handler may still write a response before End. An error after a complete
+// success on a route without a transaction is only logged.
 func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	work, cancel := keepDeadline(a.incoming.Context())
 	defer cancel()
@@ -58,20 +83,31 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	})
 	returned, a.responded = true, a.status != 0
 	a.failed = err != nil && (a.tx != nil || !a.isComplete())
-	if err == nil && errors.Is(work.Err(), context.DeadlineExceeded) { // A handler that timed out without a response gets 504, not the default 200.
-		a.WriteHeader(http.StatusGatewayTimeout)
+	if err == nil && a.status == 0 && errors.Is(work.Err(), context.DeadlineExceeded) {
+		a.WriteHeader(http.StatusGatewayTimeout) // instead of the default 200
+	}
+	if err != nil && !a.failed && a.status < http.StatusBadRequest {
+		slog.ErrorContext(a.ctx, "payonce: a handler failed after its response", a.label, "error", err)
+		return nil
 	}
 	return err
 }
 
 // End records the handler's response and sends it. If the response cannot be accepted, for example after a takeover,
 // End sends a replay or an error response in its place. If the handler failed without writing anything, End sends
-// nothing, and the caller must respond.
+// nothing, and the caller must respond. A success on a route without a transaction is recorded later, by the marker.
 func (a *Attempt) End() {
 	if a.route.allowEmpty && !a.failed {
 		a.WriteHeader(http.StatusOK)
 	}
+	if coding := "Content-Encoding"; a.isReplaced && a.header.Get(coding) != a.w.Header().Get(coding) {
+		a.header.Del(coding)
+		a.body = nil // It is the rest of the replaced response's compressed stream.
+	}
 	response, result := a.Response(), a.classify()
+	if result == ByStatus && a.isHandlersRedirect(response) {
+		result = Success
+	}
 	var instead *outcome
 	// A handler that wrote nothing or that failed must not count as a success, whatever the status is.
 	if response.Status == 0 || a.failed && isSuccess(result, response.Status) {
@@ -94,6 +130,10 @@ func (a *Attempt) End() {
 	} else if int64(len(response.Body)) <= a.route.limit {
 		stored.body = response.Body
 	}
+	if a.marker != nil && a.request.key != "" && isSuccess(result, response.Status) {
+		a.hold(stored)
+		return
+	}
 	instead = cmp.Or(a.close(a.ctx, stored, result), instead)
 	switch bypassed, isGin := a.w.(ginWriter); {
 	case a.failed && a.status == 0:
@@ -107,7 +147,9 @@ func (a *Attempt) End() {
 }
 
 func (a *Attempt) classify() (result Result) {
-	if declared := a.readDeclared(); declared != ByStatus || a.route.classify == nil || a.status == 0 {
+	if declared := a.readDeclared(); declared == ByStatus && a.isReplaced {
+		return Unknown
+	} else if declared != ByStatus || a.route.classify == nil || a.status == 0 {
 		return declared
 	}
 	defer func() {

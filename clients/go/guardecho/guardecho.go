@@ -1,6 +1,7 @@
 // Package guardecho runs Echo 4 handlers once per idempotency key. In this example, charge is the handler, userID
 // returns the caller's scope, and g is a *guard.Guard:
 //
+//	e.Use(guardecho.StoreResponses)
 //	e.POST("/charges", charge, authenticate, guardecho.Middleware(g, userID))
 package guardecho
 
@@ -11,6 +12,22 @@ import (
 
 	"github.com/payonce/payonce/clients/go/guard"
 )
+
+// StoreResponses is guard.StoreResponses as Echo middleware. Register it before any middleware that commits, and after
+// any timeout. If middleware inside it returns an error after a success, the key is in doubt.
+func StoreResponses(next echo.HandlerFunc) echo.HandlerFunc {
+	return func(c echo.Context) error {
+		response, request := c.Response(), c.Request()
+		return guard.StoreAfter(response, request, func(w http.ResponseWriter, r *http.Request) error {
+			if r != request { // Otherwise the guard skips this method.
+				defer c.SetResponse(response)
+				c.SetRequest(r)
+				c.SetResponse(echo.NewResponse(w, c.Echo()))
+			}
+			return next(c)
+		})
+	}
+}
 
 // Middleware runs a handler once per key. Put it after authentication and authorization: scope
 // identifies the caller, and a request with the scope "" is rejected. The handler gets its claim
@@ -33,7 +50,14 @@ func Middleware(g *guard.Guard, scope func(echo.Context) string, options ...guar
 				}
 				return nil
 			}
-			defer attempt.End()
+			defer func() {
+				attempt.End()
+				if watcher := attempt.Watch(); watcher != nil { // The success is not sent yet, so it is not committed.
+					held := echo.NewResponse(watcher, c.Echo())
+					held.Status, held.Size = response.Status, response.Size
+					c.SetResponse(held)
+				}
+			}()
 			defer c.SetResponse(response)
 			defer c.SetRequest(request)
 			c.SetResponse(echo.NewResponse(attempt, c.Echo()))
@@ -43,7 +67,9 @@ func Middleware(g *guard.Guard, scope func(echo.Context) string, options ...guar
 			})
 			if err != nil && attempt.Response().Status == 0 {
 				c.Error(err)
-				attempt.WriteHeader(http.StatusInternalServerError) // if the error handler wrote nothing
+				if attempt.Response().Status == 0 {
+					attempt.WriteHeader(http.StatusInternalServerError)
+				}
 				return nil
 			}
 			return err

@@ -1,7 +1,7 @@
 // Package guardgin runs Gin handlers once per idempotency key. In this example, handleErrors, authenticate, userID and
 // charge are the application's own functions, and g is a *guard.Guard:
 //
-//	router.Use(guardgin.Record, handleErrors)
+//	router.Use(guardgin.StoreResponses, guardgin.Record, handleErrors)
 //	router.POST("/charges", authenticate, guardgin.Middleware(g, userID), charge)
 package guardgin
 
@@ -67,13 +67,22 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 			return
 		}
 		w, request, earlierErrors := &writer{ResponseWriter: c.Writer, attempt: attempt}, c.Request, len(c.Errors)
+		hasNewError := func() bool { return len(c.Errors) > earlierErrors }
 		end := func() {
 			w.flushStatus()
+			if hasNewError() && w.Written() { // Middleware between Record and the guard has failed.
+				attempt.WriteHeader(http.StatusInternalServerError)
+			}
 			c.Writer = w.ResponseWriter
 			if !w.Written() { // Without this, Gin would send 200 if no error middleware writes a response either.
 				c.Status(http.StatusInternalServerError)
 			}
 			attempt.End()
+			if watcher := attempt.Watch(); watcher != nil {
+				earlierErrors = len(c.Errors)
+				c.Writer = &watchingWriter{ResponseWriter: c.Writer, watcher: watcher, hasNewError: hasNewError}
+				c.Set(watchingKey, c.Writer)
+			}
 		}
 		if recorded {
 			pending.end = end
@@ -92,7 +101,7 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 			c.Request = r
 			c.Set(guard.ClaimKey, guard.Of(r))
 			c.Next()
-			if len(c.Errors) > earlierErrors {
+			if hasNewError() {
 				return c.Errors.Last()
 			}
 			succeeded = true
@@ -100,6 +109,7 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 			return nil
 		})
 		c.Abort() // After a recovered panic that followed a complete response, the rest of the chain must not run.
+		earlierErrors = len(c.Errors)
 		if err != nil && !recorded && !w.Written() {
 			slog.WarnContext(request.Context(), "payonce: the response to c.Error cannot be stored; register guardgin.Record just before the error middleware")
 		}
@@ -135,7 +145,9 @@ func (w *writer) Flush()              { w.WriteHeaderNow() }
 func (w *writer) Unwrap() http.ResponseWriter { return w.attempt }
 
 func (w *writer) WriteHeader(status int) {
-	if status >= http.StatusOK {
+	if w.Written() {
+		w.attempt.WriteHeader(status)
+	} else if status >= http.StatusOK {
 		w.status = status
 	}
 }

@@ -67,7 +67,8 @@ func WithClaim(ctx context.Context, claim *guard.Claim) context.Context {
 }
 
 // Reset deletes all keys of schema "guard". The URL's role must own that schema. It also closes the idle connections of
-// every guard, both now and when the test ends, so that the database can be dropped.
+// every guard, both now and when the test ends, so that the database can be dropped. Until then, a route also
+// runs outside guard.StoreResponses, so the test may call it without the server's outer handler.
 func Reset(t testing.TB, databaseURL string) {
 	t.Helper()
 	ResetSchema(t, databaseURL, "guard")
@@ -78,6 +79,8 @@ func ResetSchema(t testing.TB, databaseURL, schema string) {
 	t.Helper()
 	closeIdleConnections()
 	t.Cleanup(closeIdleConnections)
+	testmode.Resets.Add(1)
+	t.Cleanup(func() { testmode.Resets.Add(-1) })
 	if err := deleteKeys(databaseURL, schema); err != nil {
 		t.Fatalf("payonce: reset the keys of schema %s, as its owner: %v", schema, err)
 	}

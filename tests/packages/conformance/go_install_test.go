@@ -130,7 +130,7 @@ func main() {
 	})
 	http.Handle("POST /", newMiddleware(os.Getenv("DATABASE_URL"), basketOwner, withoutPassword, retryLostRaces)(create))
 	http.Handle("POST /sqlite", newMiddleware("file:shop.db", basketOwner)(create))
-	http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), nil)
+	http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), guard.StoreResponses(http.DefaultServeMux))
 }
 `
 

@@ -66,8 +66,19 @@ var charge = createOrder
 func build(g *guard.Guard, url string) http.Handler {
 	mux := http.NewServeMux()
 	pool, _ := pgxpool.New(context.Background(), url)
-	addRoutes(mux, g, pool)
-	addCharges(mux, g, pool)
+	patient, hasty := newHandler(g, pool, time.Hour), newHandler(g, pool, time.Second)
+	mux.HandleFunc("POST /", func(w http.ResponseWriter, r *http.Request) {
+		defer func() {
+			if recover() != nil {
+				w.WriteHeader(500)
+			}
+		}()
+		if r.Header.Get("Hasty") != "" {
+			hasty.ServeHTTP(w, r)
+		} else {
+			patient.ServeHTTP(w, r)
+		}
+	})
 	mux.HandleFunc("POST /webhooks/alipay", func(w http.ResponseWriter, r *http.Request) {
 		var modulus string
 		_ = pool.QueryRow(r.Context(), "TABLE alipay_key").Scan(&modulus)
@@ -148,15 +159,16 @@ func TestGoTransactionInMiddleware(t *testing.T) {
 		"Echo 4": echo,
 		"Echo 5": strings.NewReplacer("echo/v4", "echo/v5", "guardecho", "guardecho5", "echo.Context", "*echo.Context").
 			Replace(echo),
-		"net/http": fmt.Sprintf(goPrintedApp, goPgxImports+`"log"; "time"; `+goRSAImports, goNetHTTPApp,
-			readGoBlock(t, "docs/nethttp.md", recipe)+readGoBlock(t, "docs/nethttp.md", "func inOwnTransaction")+
+		"net/http": fmt.Sprintf(goPrintedApp, goPgxImports+`"time"; `+goRSAImports, goNetHTTPApp,
+			readGoBlock(t, "docs/nethttp.md", recipe)+readGoBlock(t, "docs/nethttp.md", "func newHandler")+
 				readGoBlock(t, "docs/jobs.md", "func creditPayment")),
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := startPrintedGo(t, pgtest.Empty(t), source)
 			checkGoCommit(t, s, "/orders", "500 internal_error", "201", 1)
 			if name == "net/http" {
-				checkGoCommit(t, s, "/charges", "201", "409 outcome_unknown", 0)
+				checkGoCommit(t, s, "/charges", "500", "409 outcome_unknown", 0)
+				checkGoTimeout(t, s)
 				checkGoWebhook(t, s)
 			}
 		})
@@ -189,6 +201,18 @@ func checkGoCommit(t *testing.T, s *target, path, failed, retried string, orders
 	resume()
 	s.sendWhileHeld(t.Context(), r).expect(t, "201 replay")
 	require.Equal(t, 1, s.countOrders(t, r.id), "after a disconnect")
+}
+
+// checkGoTimeout checks that the retry gets the success of a handler that finished after its timeout.
+func checkGoTimeout(t *testing.T, s *target) {
+	r, first := newRequest("/charges"), make(chan response, 1)
+	resume := s.pauseStep(t, "written", r.id, func() {
+		go func() { first <- s.sendOnce(t.Context(), r.with("Hasty", "yes")) }()
+	})
+	require.Equal(t, 503, (<-first).status)
+	resume()
+	s.sendWhileHeld(t.Context(), r).expect(t, "201 replay")
+	require.Equal(t, 1, s.countOrders(t, r.id), "after a timeout")
 }
 
 // checkGoWebhook reports two payments again after 400 days. An earlier receiver stored one of them for only 30 days.

@@ -28,6 +28,15 @@ func listGoTargets() []*target {
 	}
 }
 
+func TestGoLateCommits(t *testing.T) {
+	t.Parallel()
+	var targets []*target
+	for _, name := range []string{"nethttp", "gin", "gin-record", "echo4", "echo5"} {
+		targets = append(targets, &target{name: name, runtime: "go/late", env: []string{"FRAMEWORK=" + name}})
+	}
+	runLateCommits(t, targets...)
+}
+
 func checkGo(t *testing.T, s *target) {
 	s.expect(t, newRequest("/twice"), "500", "500")
 	form, upload := newRequest("/parsed").with("Content-Type", "application/x-www-form-urlencoded"), newRequest("/parsed")

@@ -92,7 +92,11 @@ func (p *project) readBlock(page, text string) string {
 func (p *project) followReadme(language, file, start string) {
 	page := "clients/" + language + "/README.md"
 	source := p.readBlock(page, " added\n")
-	require.LessOrEqual(p.t, strings.Count(source, " added\n"), 5)
+	limit := 5
+	if language == "go" { // Its application also wraps the router in StoreResponses.
+		limit++
+	}
+	require.LessOrEqual(p.t, strings.Count(source, " added\n"), limit)
 	p.publish()
 	p.run(p.readBlock(page, " install\n"))
 	p.write(file, source)

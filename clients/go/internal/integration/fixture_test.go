@@ -64,7 +64,7 @@ func must[T any](value T, err error) T {
 func alice(*http.Request) string { return "alice" }
 
 func (f *fixture) wrap(handler http.HandlerFunc, options ...guard.Option) http.Handler {
-	return f.guard.Middleware(alice, options...)(handler)
+	return guard.StoreResponses(f.guard.Middleware(alice, options...)(handler))
 }
 
 func (f *fixture) check(err error) {

@@ -95,10 +95,10 @@ func TestGin(t *testing.T) {
 		router := gin.New()
 		router.POST("/", func(c *gin.Context) {
 			defer c.Abort()
-			f.wrap(func(_ http.ResponseWriter, r *http.Request) {
+			f.guard.Middleware(alice, guard.Transaction())(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				f.insert(r.Context())
 				c.String(http.StatusCreated, "done")
-			}, guard.Transaction()).ServeHTTP(c.Writer, c.Request)
+			})).ServeHTTP(c.Writer, c.Request)
 		})
 		f.expect(router, 0, "disconnected", "disconnected")
 	})

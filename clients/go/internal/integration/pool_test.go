@@ -120,7 +120,7 @@ func TestStandInReportsAnEmptyScope(t *testing.T) {
 func TestReplayIsNotWrappedAgain(t *testing.T) {
 	f, router := newFixture(t), gin.New()
 	f.guard.SetClaimTimeout(time.Minute)
-	router.Use(guardgin.Record, func(c *gin.Context) {
+	router.Use(guardgin.StoreResponses, guardgin.Record, func(c *gin.Context) {
 		c.Next()
 		c.JSON(http.StatusOK, gin.H{"data": c.GetString("data")})
 	})

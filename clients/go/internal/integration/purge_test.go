@@ -13,7 +13,8 @@ func (f *fixture) addExpiredKeys(count int) (schema string) {
 	schema = newName()
 	f.administer(must(guard.SQL(schema)))
 	f.administer(strings.ReplaceAll(`ALTER TABLE guard.idempotency_keys SET (autovacuum_enabled = off);
-		SELECT guard.once('old', '0'); UPDATE guard.idempotency_keys SET `+listShifts("'90 days'"), "guard.", schema+"."))
+		SELECT guard.once('old', '0', '30 days');
+		UPDATE guard.idempotency_keys SET `+listShifts("'90 days'"), "guard.", schema+"."))
 	f.administer(strings.ReplaceAll(`INSERT INTO guard.idempotency_keys
 		SELECT copy.* FROM guard.idempotency_keys AS k, generate_series(2, $1::int) AS n, jsonb_populate_record(k,
 			jsonb_build_object('key', n, 'expires_at', k.expires_at + n * interval '1 second')) AS copy`,

@@ -48,7 +48,7 @@ func TestJobResults(t *testing.T) {
 		expectJob(f, "{9007199254740993 } false", give(receipt{9007199254740993, "s"}))
 		expectJob(f, "{9007199254740993 } true", give(receipt{}))
 		expectJob(f, guard.ErrResultNotStored, give("another type"))
-		f.await(30, "SELECT extract(day FROM expires_at - created_at)::int FROM guard.idempotency_keys WHERE key = $1", f.key)
+		f.await(1095, selectLifetime, f.key)
 	})
 	run(t, "not decodable", func(f *fixture) {
 		expectJob(f, "&{ 0 -1} false", give[io.Reader](strings.NewReader("")))

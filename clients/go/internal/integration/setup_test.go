@@ -132,7 +132,7 @@ func TestPurgeDeletesOnlyExpiredKeys(t *testing.T) {
 	f, schema := newFixture(t), newName()
 	f.administer(must(guard.SQL(schema)))
 	f.useSchema(schema)
-	f.administer("SELECT " + schema + ".once('old', n::text) FROM generate_series(1, 1500) AS n")
+	f.administer("SELECT " + schema + ".once('old', n::text, '30 days') FROM generate_series(1, 1500) AS n")
 	f.administer("UPDATE "+schema+".idempotency_keys SET "+listShifts("$1"), 90*24*time.Hour)
 	expectJob(f, "1 false", give(1))
 	go f.guard.PurgeEvery(t.Context(), time.Hour)

@@ -26,13 +26,16 @@ var routers = map[string]func(g *guard.Guard, join guard.Option, plain http.Hand
 			mux.Handle("POST /guarded", g.Middleware(alice, join)(http.NotFoundHandler()))
 		}
 		mux.Handle("POST /plain", plain)
+		if g != nil {
+			return guard.StoreResponses(mux)
+		}
 		return mux
 	},
 	"Gin": func(g *guard.Guard, join guard.Option, plain http.HandlerFunc) http.Handler {
 		gin.SetMode(gin.ReleaseMode)
 		router := gin.New()
 		if g != nil {
-			router.Use(guardgin.Record)
+			router.Use(guardgin.StoreResponses, guardgin.Record)
 			scope := func(*gin.Context) string { return "alice" }
 			router.POST("/guarded", guardgin.Middleware(g, scope, join), gin.WrapH(http.NotFoundHandler()))
 		}
@@ -42,6 +45,7 @@ var routers = map[string]func(g *guard.Guard, join guard.Option, plain http.Hand
 	"Echo": func(g *guard.Guard, join guard.Option, plain http.HandlerFunc) http.Handler {
 		router := echo.New()
 		if g != nil {
+			router.Use(guardecho.StoreResponses)
 			scope := func(echo.Context) string { return "alice" }
 			router.POST("/guarded", echo.WrapHandler(http.NotFoundHandler()), guardecho.Middleware(g, scope, join))
 		}

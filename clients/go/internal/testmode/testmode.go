@@ -12,6 +12,8 @@ var (
 	Pools sync.Map
 	// ResetStatement returns the statement that deletes all keys of a schema. Package guard sets it.
 	ResetStatement func(schema string) (string, error)
+	// Resets counts the running tests that have called guardtest.Reset. Their routes need no StoreResponses.
+	Resets atomic.Int64
 
 	standIns  atomic.Int64
 	mu        sync.Mutex

@@ -70,7 +70,7 @@ func main() {
 	config.AllowOrigins = []string{"https://shop.test"}
 `+readBlock("gin.md", "AddAllowHeaders")+`
 	router := gin.New()
-	router.Use(cors.New(config))
+	router.Use(guardgin.StoreResponses, cors.New(config))
 	send := func(method, key, body, header string) {
 		w, r := httptest.NewRecorder(), httptest.NewRequest(method, "/", strings.NewReader(body))
 		r.Header.Set("Origin", "https://shop.test")

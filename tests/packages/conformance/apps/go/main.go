@@ -80,7 +80,11 @@ func main() {
 		}))
 		w.WriteHeader(http.StatusNoContent)
 	})
-	check((&http.Server{Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: router, ReadHeaderTimeout: time.Minute}).ListenAndServe())
+	server := &http.Server{Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: router, ReadHeaderTimeout: time.Minute}
+	if !isUpstream {
+		server.Handler = guard.StoreResponses(router)
+	}
+	check(server.ListenAndServe())
 }
 
 func authenticate(next http.Handler) http.Handler {

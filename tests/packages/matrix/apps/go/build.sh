@@ -1,8 +1,8 @@
 #!/bin/sh
-# Usage: build.sh PACKAGES OUT FORMAT (see ../README.md). The build tag leaves out what an earlier package lacks.
+# Usage: build.sh PACKAGES OUT (see ../README.md).
 set -eu
 out=$(cd "$2" && pwd)
 cd "$(dirname "$0")"
 cp go.mod go.sum "$out"
 go mod edit -replace "github.com/payonce/payonce/clients/go=$1/go" "$out/go.mod"
-go build -modfile "$out/go.mod" -mod=mod -tags "format$3" -buildvcs=false -ldflags='-s -w' -o "$out/run"
+go build -modfile "$out/go.mod" -mod=mod -buildvcs=false -ldflags='-s -w' -o "$out/run"

@@ -14,16 +14,8 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// These behave as before the deploy that adds the note. With the current package, notes.go replaces them.
-var (
-	routeNote []guard.Option
-	jobNote   = func(purchase) []guard.Option { return nil }
-	findKey   = func(claim *guard.Claim, _ purchase) string { return claim.DownstreamKey }
-)
-
 type purchase struct {
-	OrderID      string `json:"order_id"`
-	UseReference bool   `json:"use_reference"`
+	OrderID string `json:"order_id"`
 }
 
 type payment struct {
@@ -42,7 +34,7 @@ func listPayments(ctx context.Context, orderID, key string) ([]payment, error) {
 }
 
 func pay(ctx context.Context, claim *guard.Claim, p purchase) (paid payment, err error) {
-	key := findKey(claim, p)
+	key := claim.Reference("charge")
 	if claim.Recovered {
 		if found, err := listPayments(ctx, p.OrderID, key); err != nil || len(found) > 0 {
 			return cmp.Or(found...), err
@@ -81,7 +73,8 @@ func describeResult(orderID, result string) (status int, body any) {
 }
 
 func (s *shop) guardCheckout(options []guard.Option) http.Handler {
-	guarded := s.guard.Middleware(findScope, slices.Concat(options, routeNote)...)
+	note := guard.Note(func(_ *http.Request, body []byte) any { return json.RawMessage(body) })
+	guarded := s.guard.Middleware(findScope, slices.Concat(options, []guard.Option{note})...)
 	return guarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var p purchase
 		result, err := "", json.NewDecoder(r.Body).Decode(&p)

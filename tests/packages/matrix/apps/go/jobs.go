@@ -1,5 +1,3 @@
-//go:build !format4 && !format5
-
 package main
 
 import (
@@ -11,13 +9,6 @@ import (
 
 	"github.com/payonce/payonce/clients/go/guard"
 )
-
-func init() {
-	features = append(features, func(s *shop) {
-		http.HandleFunc("POST /jobs/{form}", s.serveJob)
-		http.HandleFunc("POST /checkout/jobs/{form}", s.serveCheckoutJob)
-	})
-}
 
 func (s *shop) serveJob(w http.ResponseWriter, r *http.Request) {
 	var o order
@@ -33,7 +24,8 @@ func (s *shop) serveCheckoutJob(w http.ResponseWriter, r *http.Request) {
 	var p purchase
 	value, err := "", json.NewDecoder(r.Body).Decode(&p)
 	if err == nil {
-		key, options := r.Header.Get("Idempotency-Key"), append(jobNote(p), s.forms[r.PathValue("form")]...)
+		key := r.Header.Get("Idempotency-Key")
+		options := append([]guard.Option{guard.JobNote(p)}, s.forms[r.PathValue("form")]...)
 		value, _, err = guard.Run(context.WithoutCancel(r.Context()), s.guard, "shop", key, p.OrderID, p.checkOut, options...)
 	}
 	respond(w, http.StatusOK, map[string]string{"outcome": nameOutcome(err), "value": value}, nil)

@@ -22,11 +22,7 @@ import (
 
 const lease = 4 * time.Second
 
-var (
-	provider = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	// features add the routes that not every release of the package can serve.
-	features []func(*shop)
-)
+var provider = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
 type shop struct {
 	guard *guard.Guard
@@ -147,9 +143,9 @@ func (s *shop) addRoutes() {
 		_, err := s.pool.Exec(r.Context(), "SELECT pg_advisory_xact_lock_shared(1)")
 		respond(w, http.StatusNoContent, nil, err)
 	})
-	for _, add := range features {
-		add(s)
-	}
+	http.HandleFunc("POST /jobs/{form}", s.serveJob)
+	http.HandleFunc("POST /checkout/jobs/{form}", s.serveCheckoutJob)
+	s.addReconciler()
 }
 
 func run(ctx context.Context) error {
@@ -175,9 +171,8 @@ func run(ctx context.Context) error {
 
 	running, stop := signal.NotifyContext(ctx, syscall.SIGTERM)
 	defer stop()
-	server := &http.Server{
-		Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: http.HandlerFunc(s.authenticate), ReadHeaderTimeout: time.Minute,
-	}
+	handler := guard.StoreResponses(http.HandlerFunc(s.authenticate))
+	server := &http.Server{Addr: "127.0.0.1:" + os.Getenv("PORT"), Handler: handler, ReadHeaderTimeout: time.Minute}
 	go func() {
 		if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
 			log.Fatal(err)

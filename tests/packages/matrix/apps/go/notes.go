@@ -1,5 +1,3 @@
-//go:build !format4 && !format5 && !format6
-
 package main
 
 import (
@@ -9,20 +7,6 @@ import (
 
 	"github.com/payonce/payonce/clients/go/guard"
 )
-
-func init() {
-	routeNote = []guard.Option{guard.Note(func(_ *http.Request, body []byte) any { return json.RawMessage(body) })}
-	jobNote = func(p purchase) []guard.Option { return []guard.Option{guard.JobNote(p)} }
-	findKey = func(claim *guard.Claim, p purchase) string { return p.chooseKey(claim.Reference, claim.DownstreamKey) }
-	features = append(features, (*shop).addReconciler)
-}
-
-func (p purchase) chooseKey(reference func(step string) string, downstreamKey string) string {
-	if p.UseReference {
-		return reference("charge")
-	}
-	return downstreamKey
-}
 
 // findings are the provider's charges for an order.
 type findings struct {
@@ -35,7 +19,7 @@ func lookUp(ctx context.Context, doubt *guard.Doubt) (findings, error) {
 	if err := json.Unmarshal(doubt.Note, &p); err != nil {
 		return findings{}, err
 	}
-	payments, err := listPayments(ctx, p.OrderID, p.chooseKey(doubt.Reference, doubt.DownstreamKey))
+	payments, err := listPayments(ctx, p.OrderID, doubt.Reference("charge"))
 	return findings{p.OrderID, payments}, err
 }
 

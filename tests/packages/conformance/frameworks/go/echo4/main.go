@@ -39,7 +39,7 @@ func main() {
 	}
 	e := echo.New()
 	e.HTTPErrorHandler = func(err error, c echo.Context) { _ = c.JSON(shop.DescribeError(c.Request(), err)) }
-	e.Use(middleware.Recover(), middleware.Gzip())
+	e.Use(middleware.Recover(), guardecho.StoreResponses, middleware.Gzip())
 	e.POST("/purchases", purchase, s.logIn, guarded(join))
 	e.POST("/purchases/short-lease", purchase, s.logIn, guarded(join, short))
 	e.POST("/purchases/waiting", purchase, s.logIn, guarded(join, guard.Wait(time.Minute)))

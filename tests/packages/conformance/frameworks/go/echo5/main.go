@@ -24,7 +24,7 @@ func main() {
 	}
 	e := echo.New()
 	e.HTTPErrorHandler = func(c *echo.Context, err error) { _ = c.JSON(shop.DescribeError(c.Request(), err)) }
-	e.Use(middleware.Recover(), middleware.Gzip())
+	e.Use(middleware.Recover(), guardecho5.StoreResponses, middleware.Gzip())
 	e.POST("/purchases", s.purchase, s.logIn, guarded(join))
 	e.POST("/purchases/short-lease", s.purchase, s.logIn, guarded(join, short))
 	e.POST("/purchases/waiting", s.purchase, s.logIn, guarded(join, guard.Wait(time.Minute)))

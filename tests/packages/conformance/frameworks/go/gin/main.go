@@ -60,7 +60,7 @@ func main() {
 		return guardgin.Middleware(s.guard, func(c *gin.Context) string { return fmt.Sprint(c.MustGet("user").(*user).ID) }, options...)
 	}
 	router := gin.Default()
-	router.Use(guardgin.Record, handleErrors)
+	router.Use(guardgin.StoreResponses, guardgin.Record, handleErrors)
 	router.POST("/webhooks", s.deliver)
 	authorized := router.Group("/", s.logIn)
 	authorized.POST("/purchases", guarded(join), s.purchase)

@@ -59,7 +59,7 @@ func main() {
 	mux.Handle("POST /enveloped", protect(s.purchase, shop.Enveloped(join)...))
 	mux.Handle("POST /held", protect(s.purchaseHeld, short))
 	mux.Handle("POST /webhooks", handler(s.deliver))
-	shop.Serve(recoverPanics(mux))
+	shop.Serve(guard.StoreResponses(recoverPanics(mux)))
 }
 
 func (s server) logIn(next http.Handler) handler {

@@ -1,0 +1,173 @@
+// Command late is the app whose middleware commits after the guarded handler. FRAMEWORK selects its router.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"os"
+	"strconv"
+
+	"github.com/gin-gonic/gin"
+	"github.com/jackc/pgx/v5"
+	echo4 "github.com/labstack/echo/v4"
+	middleware4 "github.com/labstack/echo/v4/middleware"
+	echo5 "github.com/labstack/echo/v5"
+	middleware5 "github.com/labstack/echo/v5/middleware"
+
+	"github.com/payonce/payonce/clients/go/guard"
+	"github.com/payonce/payonce/clients/go/guardecho"
+	"github.com/payonce/payonce/clients/go/guardecho5"
+	"github.com/payonce/payonce/clients/go/guardgin"
+	"github.com/payonce/payonce/tests/packages/conformance/frameworks/go/shop"
+)
+
+var (
+	g, pool = shop.NewGuard(), shop.NewPool()
+	routes  = map[string][]guard.Option{"/late": nil, "/late-recovers": {guard.Recovers()}}
+)
+
+type txKey struct{}
+
+func main() {
+	shop.Serve(map[string]func() http.Handler{
+		"nethttp":    newMux,
+		"gin":        func() http.Handler { return newGin() },
+		"gin-record": func() http.Handler { return newGin(guardgin.Record) },
+		"echo4":      newEcho4,
+		"echo5":      newEcho5,
+	}[os.Getenv("FRAMEWORK")]())
+}
+
+// transact runs next in a transaction. After a failure, it returns the status in On-Failure, or else the error.
+func transact(r *http.Request, next func(*http.Request) error) (failure int, err error) {
+	err = pgx.BeginFunc(r.Context(), pool, func(tx pgx.Tx) error {
+		return next(r.WithContext(context.WithValue(r.Context(), txKey{}, tx)))
+	})
+	if status, invalid := strconv.Atoi(r.Header.Get("On-Failure")); err != nil && invalid == nil {
+		return status, nil
+	}
+	return 0, err
+}
+
+func callProvider(ctx context.Context, method, id string) int {
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+os.Getenv("PROVIDER")+"/"+id, nil)
+	check(err)
+	response, err := http.DefaultClient.Do(request)
+	check(err)
+	check(response.Body.Close())
+	return response.StatusCode
+}
+
+func purchase(w http.ResponseWriter, r *http.Request) {
+	var order struct {
+		ID       string `json:"order_id"`
+		Redirect int    `json:"redirect"`
+	}
+	check(json.NewDecoder(r.Body).Decode(&order))
+	ctx := r.Context()
+	if !guard.Of(r).Recovered || callProvider(ctx, http.MethodGet, order.ID) == http.StatusNotFound {
+		callProvider(ctx, http.MethodPost, order.ID)
+	}
+	_, err := ctx.Value(txKey{}).(pgx.Tx).Exec(ctx, "INSERT INTO orders (order_id) VALUES ($1)", order.ID)
+	check(err)
+	if order.Redirect != 0 {
+		http.Redirect(w, r, "/thanks", order.Redirect)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(http.StatusCreated)
+	check(json.NewEncoder(w).Encode(order))
+}
+
+func newMux() http.Handler {
+	mux := http.NewServeMux()
+	for path, options := range routes {
+		mux.Handle(path, g.Middleware(shop.ReadToken, options...)(http.HandlerFunc(purchase)))
+	}
+	return guard.StoreResponses(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() {
+			if recover() != nil {
+				w.WriteHeader(http.StatusInternalServerError)
+			}
+		}()
+		failure, err := transact(r, func(r *http.Request) error {
+			mux.ServeHTTP(w, r)
+			return nil
+		})
+		if check(err); failure != 0 {
+			http.Error(w, "not saved", failure)
+		}
+	}))
+}
+
+func newGin(record ...gin.HandlerFunc) http.Handler {
+	router := gin.New()
+	router.Use(gin.Recovery(), guardgin.StoreResponses).Use(record...).Use(func(c *gin.Context) {
+		failure, err := transact(c.Request, func(r *http.Request) error {
+			c.Request = r
+			c.Next()
+			return nil
+		})
+		if err != nil {
+			_ = c.Error(err)
+		} else if failure != 0 {
+			c.String(failure, "not saved")
+		}
+	})
+	for path, options := range routes {
+		scope := func(c *gin.Context) string { return shop.ReadToken(c.Request) }
+		router.POST(path, guardgin.Middleware(g, scope, options...), gin.WrapF(purchase))
+	}
+	return router
+}
+
+func newEcho4() http.Handler {
+	e := echo4.New()
+	e.Use(guardecho.StoreResponses, middleware4.Recover(), middleware4.Gzip())
+	e.Use(func(next echo4.HandlerFunc) echo4.HandlerFunc {
+		return func(c echo4.Context) error {
+			failure, err := transact(c.Request(), func(r *http.Request) error {
+				c.SetRequest(r)
+				return next(c)
+			})
+			if failure != 0 {
+				return c.String(failure, "not saved")
+			}
+			return err
+		}
+	})
+	for path, options := range routes {
+		scope := func(c echo4.Context) string { return shop.ReadToken(c.Request()) }
+		e.POST(path, echo4.WrapHandler(http.HandlerFunc(purchase)), guardecho.Middleware(g, scope, options...))
+	}
+	return e
+}
+
+func newEcho5() http.Handler {
+	e := echo5.New()
+	e.Use(guardecho5.StoreResponses, middleware5.Recover(), middleware5.Gzip())
+	e.Use(func(next echo5.HandlerFunc) echo5.HandlerFunc {
+		return func(c *echo5.Context) error {
+			failure, err := transact(c.Request(), func(r *http.Request) error {
+				c.SetRequest(r)
+				return next(c)
+			})
+			if failure != 0 {
+				return c.String(failure, "not saved")
+			}
+			return err
+		}
+	})
+	for path, options := range routes {
+		scope := func(c *echo5.Context) string { return shop.ReadToken(c.Request()) }
+		e.POST(path, echo5.WrapHandler(http.HandlerFunc(purchase)), guardecho5.Middleware(g, scope, options...))
+	}
+	return e
+}
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
