@@ -78,18 +78,21 @@ func TestLinks(t *testing.T) {
 	requireLinks(t, pages(t))
 }
 
-// Programs of earlier releases stay in use, so the addresses in their messages must keep working.
-func TestAddressesThatReleasesPrint(t *testing.T) {
+// An address in a message, an alert or a comment must lead to a page, and to its heading.
+func TestPrintedAddresses(t *testing.T) {
 	t.Parallel()
-	list, err := os.ReadFile("testdata/printed-addresses.txt")
+	const address = `\b(docs|clients)/[\w/.-]+\.md(#[\w-]+)?`
+	found, err := exec.CommandContext(t.Context(), "git", "-C", "..", "grep", "-IoP", address, "--",
+		"cmd", "internal", "migrations", "sql", "clients", "deploy", ":!*.md", ":!*_test.*", ":!*/test*/*").Output()
 	require.NoError(t, err)
-	addresses := regexp.MustCompile(`(?m)^\w.*`).FindAllString(string(list), -1)
-	require.Greater(t, len(addresses), 100)
-	for _, address := range addresses {
+	lines := strings.Fields(string(found))
+	require.Greater(t, len(lines), 100)
+	all := pages(t)
+	for _, line := range lines {
+		source, address, _ := strings.Cut(line, ":")
 		file, anchor, _ := strings.Cut(address, "#")
-		page, err := os.ReadFile(filepath.Join("..", file))
-		require.NoError(t, err, "a released program prints %s", address)
-		require.True(t, anchor == "" || anchors(string(page))[anchor], "a released program prints %s", address)
+		page, exists := all[filepath.Join("..", file)]
+		require.True(t, exists && (anchor == "" || anchors(page)[anchor]), "%s prints %s", source, address)
 	}
 }
 

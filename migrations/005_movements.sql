@@ -1,10 +1,51 @@
 -- One kind of row for all money that moves at a provider: charges become movements
 -- where they are, and the refunds join them. Nothing that is large is rewritten, and
 -- what takes long in a large table is done ahead of this, while calls go on.
-{{ template "online/005/columns.sql" . }}
+-- Columns that the servers of schema version 3 do not mind.
+ALTER TABLE payments.orders
+    ADD COLUMN IF NOT EXISTS open_charge_id text,
+    ADD COLUMN IF NOT EXISTS refunded bigint NOT NULL DEFAULT 0,
+    ADD COLUMN IF NOT EXISTS plain boolean NOT NULL DEFAULT false,
+    ADD COLUMN IF NOT EXISTS expires_at timestamptz,
+    ADD COLUMN IF NOT EXISTS ends boolean NOT NULL DEFAULT false,
+    ADD COLUMN IF NOT EXISTS due_at timestamptz,
+    ADD COLUMN IF NOT EXISTS cancelled_at timestamptz;
+ALTER TABLE payments.charges
+    ADD COLUMN IF NOT EXISTS kind text NOT NULL DEFAULT 'charge',
+    ADD COLUMN IF NOT EXISTS of_id text,
+    ADD COLUMN IF NOT EXISTS number text COLLATE "C",
+    ADD COLUMN IF NOT EXISTS terms text NOT NULL DEFAULT '',
+    ADD COLUMN IF NOT EXISTS payable_until timestamptz;
+ALTER TABLE payments.refunds
+    ADD COLUMN IF NOT EXISTS provider text,
+    ADD COLUMN IF NOT EXISTS counted text; -- the status with which it is in payments.orders.refunded
+DO $do$
+BEGIN
+    -- An index is to outlive the languages of the operating system.
+    IF NOT EXISTS (SELECT FROM pg_attribute AS a
+                    WHERE a.attrelid = 'payments.orders'::regclass AND a.attname = 'merchant' AND a.attcollation = '"C"'::regcollation)
+    THEN
+        ALTER TABLE payments.orders ALTER COLUMN merchant TYPE text COLLATE "C";
+    END IF;
+    -- It returns whole rows: statements that call it have to be planned anew.
+    IF to_regprocedure('payments.get_charge(text, text)') IS NOT NULL THEN
+        ALTER FUNCTION payments.get_charge(text, text) VOLATILE;
+    END IF;
+END;
+$do$;
+
 -- People search for a provider's number (movements_trade) and for what is rare: an order and
 -- a charge that go the usual way enter neither orders_apart nor movements_apart.
-{{ template "online/005/indexes.sql" . }}
+CREATE INDEX IF NOT EXISTS orders_due ON payments.orders (due_at) WHERE due_at IS NOT NULL;
+CREATE INDEX IF NOT EXISTS orders_created ON payments.orders (merchant, created_at);
+CREATE INDEX IF NOT EXISTS orders_processing ON payments.orders (order_id) WHERE status = 'processing';
+CREATE UNIQUE INDEX IF NOT EXISTS movements_number ON payments.charges (number, provider COLLATE "C") WHERE kind = 'charge' AND number IS NOT NULL;
+CREATE UNIQUE INDEX IF NOT EXISTS movements_back ON payments.charges (number, provider COLLATE "C") WHERE kind <> 'charge';
+CREATE INDEX IF NOT EXISTS movements_created ON payments.charges USING brin (created_at) WITH (autosummarize = on);
+CREATE INDEX IF NOT EXISTS orders_apart ON payments.orders (created_at, order_id) WHERE refunded > 0 OR NOT plain;
+CREATE INDEX IF NOT EXISTS movements_apart ON payments.charges (kind COLLATE "C", created_at, charge_id, failure_kind COLLATE "C") WHERE kind <> 'charge' OR failure_kind IS NOT NULL;
+CREATE INDEX IF NOT EXISTS movements_trade ON payments.charges (trade_no COLLATE "C");
+
 -- What changed since that was done ahead; all, where it was not. These are few rows of
 -- large tables, which the planner does not know.
 SET LOCAL enable_hashjoin = off;
@@ -12,7 +53,11 @@ SET LOCAL enable_mergejoin = off;
 UPDATE payments.orders AS o
    SET refunded = (SELECT coalesce(sum(b.amount) FILTER (WHERE b.status = 'succeeded'), 0) FROM payments.refunds AS b WHERE b.order_id = o.order_id)
  WHERE o.order_id IN (SELECT r.order_id FROM payments.refunds AS r WHERE r.counted IS DISTINCT FROM r.status);
-{{ template "online/005/refunds.sql" . }}
+UPDATE payments.refunds AS r
+   SET provider = c.provider, counted = r.status
+  FROM payments.charges AS c
+ WHERE c.charge_id = r.charge_id AND r.counted IS DISTINCT FROM r.status;
+
 ALTER TABLE payments.charges RENAME TO movements;
 ALTER TABLE payments.movements RENAME COLUMN charge_id TO movement_id;
 ALTER TABLE payments.movements RENAME COLUMN unanswered_at TO sent_at;

@@ -1,20 +1,90 @@
--- Adds the merchant to every key, and what the event feed needs. On a database with data,
--- online/008 has already added the columns, filled them and built the indexes.
+-- Adds the merchant to every key, and what the event feed needs. An unfinished upgrade may have added some of the
+-- columns and indexes already.
 LOCK TABLE payments.orders, payments.movements, payments.inventory, payments.order_items, payments.cases, payments.journal,
     payments.outbox IN ACCESS EXCLUSIVE MODE;
+-- PostgreSQL refuses to add a column with a default while a function has a default of the table's row type.
 DO $do$
+DECLARE
+    v_function regprocedure;
 BEGIN
-    IF to_regclass('payments.outbox_feed') IS NULL AND EXISTS (SELECT FROM payments.orders) THEN
-        RAISE EXCEPTION 'the online steps of migration 8 have not run: upgrade with payonce migrate';
-    END IF;
+    FOR v_function IN
+        SELECT p.oid FROM pg_proc AS p
+         WHERE p.pronamespace = 'payments'::regnamespace AND p.prokind = 'f'
+           AND pg_get_function_arguments(p.oid) ~ 'DEFAULT NULL::(payments\.)?movements'
+    LOOP
+        EXECUTE format('DROP FUNCTION %s', v_function);
+    END LOOP;
 END;
 $do$;
-{{ template "online/008/columns.sql" . }}
-{{ template "online/008/indexes.sql" . }}
-DROP FUNCTION payments.fill_merchant() CASCADE;
-DROP FUNCTION IF EXISTS payments.get_charge_row(text, text);
+DO $do$
+DECLARE
+    v_index regclass;
+BEGIN
+    FOR v_index IN
+        SELECT i.indexrelid FROM pg_index AS i JOIN pg_class AS c ON c.oid = i.indexrelid
+         WHERE c.relnamespace = 'payments'::regnamespace AND NOT i.indisvalid
+    LOOP
+        EXECUTE format('REINDEX INDEX %s', v_index);
+    END LOOP;
+END;
+$do$;
+ALTER TABLE payments.orders
+    ADD COLUMN IF NOT EXISTS listed boolean NOT NULL DEFAULT false,
+    ADD COLUMN IF NOT EXISTS metadata jsonb;
+ALTER TABLE payments.movements
+    ADD COLUMN IF NOT EXISTS account text COLLATE "C" NOT NULL DEFAULT '',
+    ADD COLUMN IF NOT EXISTS metadata jsonb,
+    ADD COLUMN IF NOT EXISTS retry_of text COLLATE "C",
+    ADD COLUMN IF NOT EXISTS superseded boolean NOT NULL DEFAULT false;
+ALTER TABLE payments.inventory ADD COLUMN IF NOT EXISTS merchant text COLLATE "C" NOT NULL DEFAULT '';
+
 -- The install creates it again, for all columns.
 DROP TRIGGER IF EXISTS journal_is_append_only ON payments.journal;
+DO $do$
+DECLARE
+    -- Existing rows start with the most common merchant, so only the others are rewritten.
+    v_common text := (SELECT mode() WITHIN GROUP (ORDER BY s.merchant) FROM (SELECT o.merchant FROM payments.orders AS o LIMIT 10000) AS s);
+    v_table  text;
+BEGIN
+    FOREACH v_table IN ARRAY '{order_items,cases,journal,outbox}'::text[] LOOP
+        EXECUTE format('ALTER TABLE payments.%I ADD COLUMN IF NOT EXISTS merchant text COLLATE "C" NOT NULL DEFAULT %L',
+                       v_table, coalesce(v_common, ''));
+        EXECUTE format('UPDATE payments.%1$I AS t SET merchant = %2$s WHERE t.merchant <> %2$s', v_table,
+            $$coalesce((SELECT o.merchant FROM payments.orders AS o WHERE o.order_id = t.order_id), '')$$);
+    END LOOP;
+END;
+$do$;
+
+ALTER TABLE payments.outbox
+    ADD COLUMN IF NOT EXISTS occurrence int NOT NULL DEFAULT 1,
+    ADD COLUMN IF NOT EXISTS order_status text,
+    ADD COLUMN IF NOT EXISTS snapshot jsonb,
+    ADD COLUMN IF NOT EXISTS feed_position bigint,
+    ADD COLUMN IF NOT EXISTS withdrawn_at timestamptz,
+    ADD COLUMN IF NOT EXISTS first_attempt_at timestamptz,
+    ADD COLUMN IF NOT EXISTS last_attempt_at timestamptz,
+    ADD COLUMN IF NOT EXISTS last_result text;
+
+CREATE UNIQUE INDEX IF NOT EXISTS orders_key_8 ON payments.orders (order_id, merchant);
+CREATE UNIQUE INDEX IF NOT EXISTS orders_shared_id ON payments.orders (order_id) WHERE NOT listed;
+CREATE INDEX IF NOT EXISTS orders_created_8 ON payments.orders (merchant COLLATE "POSIX", created_at);
+CREATE UNIQUE INDEX IF NOT EXISTS movements_key_8 ON payments.movements (movement_id, merchant COLLATE "C");
+CREATE UNIQUE INDEX IF NOT EXISTS movements_shared_id ON payments.movements (movement_id) WHERE kind = 'refund' AND account = '';
+CREATE UNIQUE INDEX IF NOT EXISTS movements_number_8 ON payments.movements (number, provider COLLATE "C", account) WHERE kind = 'charge' AND number IS NOT NULL;
+CREATE UNIQUE INDEX IF NOT EXISTS movements_back_8 ON payments.movements (number, provider COLLATE "C", account) WHERE kind <> 'charge';
+CREATE INDEX IF NOT EXISTS movements_order_8 ON payments.movements (order_id, merchant COLLATE "C");
+CREATE UNIQUE INDEX IF NOT EXISTS inventory_key_8 ON payments.inventory (sku, merchant);
+CREATE UNIQUE INDEX IF NOT EXISTS order_items_key_8 ON payments.order_items (order_id, merchant, sku);
+CREATE UNIQUE INDEX IF NOT EXISTS cases_key_8 ON payments.cases (case_id, merchant);
+CREATE UNIQUE INDEX IF NOT EXISTS cases_event_8 ON payments.cases (kind, order_id, event_key, merchant);
+CREATE INDEX IF NOT EXISTS cases_merchant ON payments.cases (merchant COLLATE "POSIX", resolved_at);
+CREATE UNIQUE INDEX IF NOT EXISTS journal_key_8 ON payments.journal (order_id, merchant, entry_id);
+CREATE UNIQUE INDEX IF NOT EXISTS outbox_key_8 ON payments.outbox (order_id, merchant, kind, reference, occurrence);
+CREATE INDEX IF NOT EXISTS outbox_pending ON payments.outbox (merchant, due_at) WHERE delivered_at IS NULL AND withdrawn_at IS NULL;
+CREATE INDEX IF NOT EXISTS outbox_feed ON payments.outbox (merchant COLLATE "POSIX", feed_position, created_at);
+
+DROP FUNCTION IF EXISTS payments.fill_merchant() CASCADE;
+DROP FUNCTION IF EXISTS payments.get_charge_row(text, text);
 
 -- Their results gain a column, which CREATE OR REPLACE refuses.
 DROP FUNCTION IF EXISTS payments.get_order(text, text), payments.list_orders(text, timestamptz, timestamptz, text, text, text, int);

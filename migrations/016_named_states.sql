@@ -1,27 +1,59 @@
--- Names the states that payments.movements kept in empty strings, nulls and -infinity. On a database of schema 9
--- or later, online/016 has already added the columns and filled them.
+-- Names the states that payments.movements kept in empty strings, nulls and -infinity. An unfinished upgrade may have
+-- added the columns already.
 LOCK TABLE payments.orders, payments.movements IN ACCESS EXCLUSIVE MODE;
-{{ template "online/016/columns.sql" . }}
-
--- Before schema 9 every row starts as legacy, and there is no backfill.
+-- PostgreSQL refuses to add a column with a default while a function has a default of the table's row type.
 DO $do$
+DECLARE
+    v_function regprocedure;
 BEGIN
-    IF to_regclass('payments.movements_external') IS NULL THEN
-        UPDATE payments.movements AS m SET origin = 'external' WHERE m.idempotency_key = '' AND m.kind = 'charge';
+    FOR v_function IN
+        SELECT p.oid FROM pg_proc AS p
+         WHERE p.pronamespace = 'payments'::regnamespace AND p.prokind = 'f'
+           AND pg_get_function_arguments(p.oid) ~ 'DEFAULT NULL::(payments\.)?movements'
+    LOOP
+        EXECUTE format('DROP FUNCTION %s', v_function);
+    END LOOP;
+END;
+$do$;
+DO $do$
+DECLARE
+    -- Existing rows start with the more common origin, so only the others are rewritten.
+    v_common text := (SELECT CASE WHEN count(s.direct) * 2 > count(*) THEN 'client' ELSE 'legacy' END
+                        FROM (SELECT m.direct FROM payments.movements AS m TABLESAMPLE SYSTEM (1) LIMIT 10000) AS s);
+BEGIN
+    IF to_regtype('payments.origin') IS NOT NULL THEN
+        RETURN;
     END IF;
+    CREATE TYPE payments.origin AS ENUM ('client', 'automatic', 'external', 'adopted', 'legacy');
+    CREATE TYPE payments.request_state AS ENUM ('unsent', 'in_flight', 'settled');
+    EXECUTE format('ALTER TABLE payments.movements ADD COLUMN origin payments.origin NOT NULL DEFAULT %L, '
+                   'ADD COLUMN request_state payments.request_state NOT NULL DEFAULT ''settled'', ADD COLUMN key_hash text', v_common);
+
+    -- The last place that decodes how released versions stored an attempt's origin. The migration drops it.
+    CREATE FUNCTION payments.decode_origin(p_kind text, p_status text, p_key text, p_direct boolean) RETURNS payments.origin
+    LANGUAGE sql IMMUTABLE AS $function$
+        SELECT CASE
+            WHEN p_key = '(adopted)' THEN 'adopted'
+            WHEN p_key <> '' THEN CASE WHEN p_direct IS NULL THEN 'legacy'::payments.origin ELSE 'client' END
+            WHEN p_kind <> 'refund' OR NOT p_direct THEN 'external'
+            WHEN p_direct OR p_status IN ('processing', 'in_doubt') THEN 'automatic'
+            ELSE 'legacy' END
+    $function$;
 END;
 $do$;
 
--- Only these rows can have changed since the backfill, or have a request that is not settled. Each condition has an index.
 UPDATE payments.movements AS m
-   SET origin = payments.decode_origin(m.kind, m.status::text, m.idempotency_key, m.direct),
-       key_hash = CASE WHEN m.kind = 'refund' THEN nullif(m.terms, '') END,
+   SET origin = payments.decode_origin(m.kind, m.status::text, m.idempotency_key, m.direct)
+ WHERE m.origin <> payments.decode_origin(m.kind, m.status::text, m.idempotency_key, m.direct);
+
+-- Only these rows can have a key's hash, or a request that is not settled. Each condition has an index.
+UPDATE payments.movements AS m
+   SET key_hash = CASE WHEN m.kind = 'refund' THEN nullif(m.terms, '') END,
        request_state = CASE WHEN m.status IN ('pending', 'succeeded') OR NOT isfinite(m.sent_at) THEN 'settled'::payments.request_state
                             WHEN m.sent_at IS NOT NULL THEN 'in_flight'
                             WHEN m.status <> 'failed' AND m.kind = 'refund' THEN 'unsent' ELSE 'settled' END
  WHERE (m.origin = 'external' OR m.due_at IS NOT NULL OR m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
-   AND (m.origin <> payments.decode_origin(m.kind, m.status::text, m.idempotency_key, m.direct)
-        OR m.kind = 'refund' AND m.terms <> coalesce(m.key_hash, '')
+   AND (m.kind = 'refund' AND m.terms <> coalesce(m.key_hash, '')
         OR m.status IN ('processing', 'in_doubt')
         -- A charge that was refused or closed is never sent again.
         OR m.status = 'failed' AND isfinite(m.sent_at) AND (m.kind = 'refund' OR m.failure_kind = 'unsent'));

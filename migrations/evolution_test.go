@@ -56,8 +56,8 @@ func TestMigrateUnderAPublicationOfAllTables(t *testing.T) {
 			require.Empty(t, listTexts(t, conn, `
 				SELECT c.oid::regclass::text FROM pg_class AS c
 				 WHERE c.relnamespace::regnamespace::text IN ('guard', 'payments', 'public') AND c.relkind = 'r' AND c.relpersistence = 'p'
-				   AND c.relreplident <> 'f' AND NOT EXISTS (SELECT FROM pg_index AS i WHERE i.indrelid = c.oid AND i.indisprimary)
-				   AND coalesce(obj_description(c.oid), '') NOT LIKE 'Gone since%'`))
+				   AND c.relreplident <> 'f'
+				   AND NOT EXISTS (SELECT FROM pg_index AS i WHERE i.indrelid = c.oid AND i.indisprimary)`))
 		})
 	}
 }

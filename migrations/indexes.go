@@ -41,8 +41,8 @@ const allMissingIndexes = "SELECT guard.missing_indexes() UNION ALL " + missingI
 // until its build has ended.
 const indexLock = 9628173550095227
 
-// listBuilders returns the sessions that have indexLock. It adds those that index our tables without it: an operator, a
-// release up to 0.9.0, or a process behind a pooler.
+// listBuilders returns the sessions that have indexLock. It adds those that index our tables without it: an operator,
+// or a process behind a pooler.
 var listBuilders = fmt.Sprintf(`
 SELECT l.pid::bigint
   FROM pg_catalog.pg_locks AS l JOIN pg_catalog.pg_database AS d ON d.oid = l.database

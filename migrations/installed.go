@@ -14,6 +14,8 @@ import (
 type Installed struct {
 	Schema   int32
 	Revision int
+	// IsFilled is false until an upgrade has filled the new columns of the stored orders.
+	IsFilled bool
 }
 
 // revision counts the releases of the payment functions. Raise it once for each release.
@@ -31,9 +33,10 @@ func Inspect(ctx context.Context, conn *pgx.Conn) (installed Installed, err erro
 	if installed.Schema, _, err = Versions(ctx, conn); err != nil || installed.Schema == 0 {
 		return installed, err
 	}
-	// Before migration 037, the table has no such column.
-	const read = "SELECT coalesce((pg_catalog.to_jsonb(v) ->> 'revision')::int, 0) FROM " + VersionTable + " AS v"
-	if err := conn.QueryRow(ctx, read).Scan(&installed.Revision); err != nil {
+	// An older table lacks these columns.
+	const read = `SELECT coalesce((j ->> 'revision')::int, 0), coalesce((j ->> 'is_filled')::boolean, false)
+		FROM ` + VersionTable + ` AS v, pg_catalog.to_jsonb(v) AS j`
+	if err := conn.QueryRow(ctx, read).Scan(&installed.Revision, &installed.IsFilled); err != nil {
 		return installed, fmt.Errorf("read the revision of the functions: %w", err)
 	}
 	return installed, nil
@@ -77,6 +80,9 @@ func (i Installed) Check() error {
 	if i.HasOlderFunctions() {
 		return fmt.Errorf("the database has the functions of revision %d, this payonce needs %d: %s",
 			i.Revision, Own.Revision, advice)
+	}
+	if !i.IsFilled {
+		return errors.New("the upgrade of the database is not finished: " + advice)
 	}
 	return i.checkKnown(Own)
 }

@@ -20,7 +20,7 @@ import (
 
 // Files are the migrations, in tern's format.
 //
-//go:embed *.sql online
+//go:embed *.sql
 var Files embed.FS
 
 // VersionTable holds the number of the last migration applied. It is in the public schema, because the other schemas do
@@ -66,8 +66,8 @@ func Apply(ctx context.Context, conn *pgx.Conn) error {
 }
 
 // Upgrade migrates the database to the newest schema, grants the server's role its privileges again and revokes those
-// of PUBLIC. Every change that a server would notice is in one transaction, so an interrupted upgrade changes nothing.
-// It keeps a newer release on which this program can run. It returns what was installed before.
+// of PUBLIC. Every change that a running server would notice is in one transaction. New columns are then filled in
+// batches. It keeps a newer release on which this program can run. It returns what was installed before.
 //
 // A server can start afterwards. Finish does the rest.
 func (m Migrator) Upgrade(ctx context.Context) (Installed, error) {
@@ -192,13 +192,13 @@ func (r release) buildInstall(schemas ...string) (string, error) {
 	for _, step := range r.steps {
 		steps.WriteString(step.UpSQL + "\n")
 	}
-	install, err := sql.Install(r.functions, steps.String(), r.Schema, sql.GuardVersion, schemas...)
+	install, err := sql.Install(r.functions, steps.String(), sql.GuardVersion, schemas...)
 	return copyTypes + install + delegateFunctions, err
 }
 
 func (m Migrator) apply(ctx context.Context, tables, functions fs.FS, revision int) (before Installed, err error) {
 	own := Installed{Schema: count(tables), Revision: revision}
-	// Reject early what needs no lock to decide, so that a refused rollback creates no table and runs no online step.
+	// Reject early what needs no lock to decide, so that a refused rollback creates no table.
 	if before, err = Inspect(ctx, m.Conn); err != nil {
 		return before, err
 	}
@@ -214,16 +214,20 @@ func (m Migrator) apply(ctx context.Context, tables, functions fs.FS, revision i
 	if err := tern.LoadMigrations(tables); err != nil {
 		return before, fmt.Errorf("load migrations: %w", err)
 	}
-	err = m.withOnlineSteps(ctx, own.Schema, func() error {
-		tries := 0
-		return insist(ctx, func() error {
-			if tries++; tries == 2 {
-				m.report("another transaction keeps a table locked; trying again for a few minutes")
-			}
-			return pgx.BeginTxFunc(ctx, m.Conn, upgradeOptions, func(pgx.Tx) (err error) {
-				before, err = m.upgrade(ctx, release{tern.Migrations, functions, own})
-				return err
-			})
+	// The previous release goes on serving, and the new functions would not list its orders that have no lane.
+	if before.Schema == firstWithLanes {
+		if err := m.fillOrders(ctx); err != nil {
+			return before, err
+		}
+	}
+	tries := 0
+	err = insist(ctx, func() error {
+		if tries++; tries == 2 {
+			m.report("another transaction keeps a table locked; trying again for a few minutes")
+		}
+		return pgx.BeginTxFunc(ctx, m.Conn, upgradeOptions, func(pgx.Tx) (err error) {
+			before, err = m.upgrade(ctx, release{tern.Migrations, functions, own})
+			return err
 		})
 	})
 	if err != nil {
@@ -232,7 +236,15 @@ func (m Migrator) apply(ctx context.Context, tables, functions fs.FS, revision i
 	if err := discardPlans(ctx, m.Conn); err != nil {
 		return before, err
 	}
-	return before, prepareWorkers(ctx, m.Conn)
+	if err := prepareWorkers(ctx, m.Conn); err != nil || before.IsFilled {
+		return before, err
+	}
+	if err := m.fillOrders(ctx); err != nil {
+		return before, err
+	}
+	return before, m.transact(ctx, func() error {
+		return execAll(ctx, m.Conn, "UPDATE "+VersionTable+" SET is_filled = true")
+	})
 }
 
 // A migration waits at most a second for a table's lock, because requests queue behind it meanwhile. It then pauses for
@@ -282,6 +294,18 @@ $do$`
 
 var upgradeOptions = pgx.TxOptions{IsoLevel: pgx.ReadCommitted, AccessMode: pgx.ReadWrite}
 
+// transact runs a short transaction as the owner, under the migration's lock. It repeats one that meets another lock.
+func (m Migrator) transact(ctx context.Context, do func() error) error {
+	return insist(ctx, func() error {
+		return pgx.BeginTxFunc(ctx, m.Conn, upgradeOptions, func(pgx.Tx) error {
+			if err := execAll(ctx, m.Conn, begin); err != nil {
+				return err
+			}
+			return do()
+		})
+	})
+}
+
 // upgrade runs in the upgrade's transaction. It decides under the migration's lock what to install.
 func (m Migrator) upgrade(ctx context.Context, r release) (before Installed, err error) {
 	if err := execAll(ctx, m.Conn, begin); err != nil {
@@ -330,9 +354,6 @@ func (m Migrator) upgrade(ctx context.Context, r release) (before Installed, err
 }
 
 func migrateTables(ctx context.Context, conn *pgx.Conn, have int32, r release) error {
-	if _, err := conn.Exec(ctx, holdCalls(have)); err != nil {
-		return fmt.Errorf("wait for running calls: %w", err)
-	}
 	var onCitus, hadGuard bool
 	const hasGuard = "pg_catalog.to_regnamespace('guard') IS NOT NULL"
 	if err := conn.QueryRow(ctx, hasCitus+", "+hasGuard).Scan(&onCitus, &hadGuard); err != nil {

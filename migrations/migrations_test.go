@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/migrations"
 	"github.com/payonce/payonce/sql"
@@ -105,7 +106,7 @@ func TestAnUpgradeThatFailsChangesNothing(t *testing.T) {
 }
 
 // During an upgrade, servers of the previous version still call the old functions. Each such call must either reach
-// the replacement function or get a retryable error. The old functions are dropped only by the next upgrade.
+// the replacement function or get a retryable error.
 func TestFunctionsOfTheVersionBefore(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
@@ -140,14 +141,10 @@ func TestFunctionsOfTheVersionBefore(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "1", answer)
 		_, err = call(backlog)
-		require.ErrorContains(t, err, "57P03")
+		require.True(t, postgres.IsRetryable(err), err)
 		_, err = call("SELECT c::text FROM payments.get_movement(p_merchant => 'm', p_movement_id => 'c', p_kind => 'charge') AS c")
-		require.ErrorContains(t, err, "57P03")
+		require.True(t, postgres.IsRetryable(err), err)
 	}
-	tables[fmt.Sprintf("%03d_later.sql", migrations.Newest+2)] = &fstest.MapFile{Data: []byte("SELECT")}
-	require.NoError(t, migrations.ApplyFiles(t.Context(), db.Conn(t), tables, functions))
-	_, err = call(backlog)
-	require.ErrorContains(t, err, "does not exist")
 	require.Contains(t, dump(t, db), "of_the_operator()", "it is not ours")
 }
 

@@ -4,7 +4,6 @@ package migrations_test
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -13,66 +12,16 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/migrations"
 	"github.com/payonce/payonce/sql"
 	"github.com/payonce/payonce/tests/upgrade"
 )
 
-// calls holds test cases by name. In each, "call" is an SQL statement that a server of an old release sends, and
+// calls holds test cases by name. In each, "call" is an SQL statement that a server of the last release sends, and
 // "before" is an optional setup statement that runs before the migration.
 type calls map[string]struct{ before, call string }
-
-var callsOfSchema3 = calls{
-	"a charge of a new order": {call: `SELECT r.outcome, (r.charge).charge_id, (r.charge).unanswered_at FROM payments.begin_charge(
-		'shop', 'new-key', 'POST /v1/charges', sha256('x'), 'ch_new', 'brand-new', 'wechat', '', 1000, 'CNY') AS r`},
-	"a charge of an order without one": {call: `SELECT r.outcome, (r.charge).charge_id, (r.charge).unanswered_at FROM payments.begin_charge(
-		'shop', 'another-key', 'POST /v1/charges', sha256('x'), 'ch_another', 'new', 'wechat', '', 1000, 'CNY') AS r`},
-	"a charge of a paid order": {call: `SELECT r.outcome, (r.charge).charge_id FROM payments.begin_charge(
-		'shop', 'paid-key', 'POST /v1/charges', sha256('x'), 'ch_paid', 'paid-wechat', 'wechat', '', 1000, 'CNY') AS r`},
-	"a charge whose answer was lost": {
-		before: `SELECT payments.begin_charge('shop', 'lost', 'POST /v1/charges', sha256('x'), 'ch_lost', 'lost', 'wechat', '', 1000, 'CNY')`,
-		call: `SELECT r.outcome, (r.charge).charge_id FROM payments.begin_charge(
-			'shop', 'lost', 'POST /v1/charges', sha256('x'), 'ch_lost', 'lost', 'wechat', '', 1000, 'CNY', p_again => true) AS r`,
-	},
-	"the end of a charge": {
-		before: `SELECT payments.begin_charge('shop', 'end', 'POST /v1/charges', sha256('x'), 'ch_end', 'end', 'stripe', '', 1000, 'CNY')`,
-		call: `SELECT r.outcome FROM payments.finish_charge('shop', 'end', (SELECT fence FROM guard.inspect('shop', 'end')), 'ch_end', 'succeeded',
-			't', '{}', NULL, NULL, 201, '{}', 'x') AS r`,
-	},
-	"a charge that waits for its buyer": {
-		before: `SELECT payments.begin_charge('shop', 'wait', 'POST /v1/charges', sha256('x'), 'ch_wait', 'wait', 'stripe', '', 1000, 'CNY')`,
-		call: `SELECT r.outcome FROM payments.finish_charge('shop', 'wait', (SELECT fence FROM guard.inspect('shop', 'wait')), 'ch_wait', 'pending',
-			't', '{}', NULL, NULL, 201, '{}', 'x') AS r`,
-	},
-	"a charge that was not sent": {
-		before: `SELECT payments.begin_charge('shop', 'unsent', 'POST /v1/charges', sha256('x'), 'ch_unsent', 'not-sent', 'stripe', '', 1000, 'CNY')`,
-		call: `SELECT payments.release_charge('shop', 'unsent', coalesce((SELECT fence FROM guard.inspect('shop', 'unsent')), 1),
-			'ch_unsent', 'c', 'm')`,
-	},
-	"a charge without an answer": {
-		before: `SELECT payments.begin_charge('shop', 'doubt', 'POST /v1/charges', sha256('x'), 'ch_doubt', 'doubt', 'stripe', '', 1000, 'CNY')`,
-		call:   `SELECT payments.abandon_charge('shop', 'doubt', (SELECT fence FROM guard.inspect('shop', 'doubt')), 'ch_doubt', 'c', 'm')`,
-	},
-	"a new refund": {call: `SELECT r.outcome, (r.refund).refund_id, (r.refund).charge_attempt FROM payments.begin_refund(
-		'shop', 'refund', 'POST /v1/refunds', sha256('x'), 'paid-alipay', 'refund', 'rf_new', 100) AS r`},
-	"a refund that is there": {call: `SELECT r.outcome, (r.refund).refund_id FROM payments.begin_refund(
-		'shop', 'refund-there', 'POST /v1/refunds', sha256('x'), 'parted', 'parted-1', 'rf_new', 300) AS r`},
-	"the end of a refund": {
-		before: `SELECT payments.begin_refund('shop', 'refund-end', 'POST /v1/refunds', sha256('x'), 'paid-stripe', 'refund-end', 'rf_end', 100)`,
-		call: `SELECT r.outcome FROM payments.finish_refund('shop', 'refund-end', (SELECT fence FROM guard.inspect('shop', 'refund-end')),
-			'refund-end', 'succeeded', 't', NULL, NULL, 201, '{}', 'x') AS r`,
-	},
-	"a payment that is told": {call: `SELECT payments.apply_notification('wechat', 'told', 'paid', 'waiting', 't9', 1000, 'CNY', NULL, NULL, NULL, NULL)`},
-	"a refund that is told": {call: `SELECT payments.apply_notification('wechat', 'told-refund', 'refund_partial', 'parted', NULL, 1000, 'CNY',
-		'parted-1', 300, NULL, NULL)`},
-	"a look at an order":  {call: `SELECT order_id, paid_charge_id FROM payments.get_order('shop', 'paid-wechat')`},
-	"a look at a charge":  {call: `SELECT charge_id, updated_at FROM payments.get_charge('shop', 'ch_none')`},
-	"the reconciler":      {call: `SELECT r.merchant, (r.charge).charge_id FROM payments.claim_due_charge('{wechat}') AS r`},
-	"a message":           {call: `SELECT count(*) FROM payments.claim_outbox()`},
-	"the size of a queue": {call: `SELECT count(*) FROM payments.backlog()`},
-}
 
 func startCharge(orderID string) string {
 	return fmt.Sprintf(`SELECT r.outcome, r.may_send FROM payments.start_charge('shop', '%[1]s', 'POST /v1/charges', sha256('x'), '%[1]s', 'ch_%[1]s',
@@ -80,8 +29,8 @@ func startCharge(orderID string) string {
 }
 
 func startRefund(orderID string) string {
-	return fmt.Sprintf(`SELECT r.outcome FROM payments.start_refund('shop', 'rf_%[1]s', 'POST /v1/refunds', sha256('x'), '%[1]s', 'rf_%[1]s', 't', 100,
-		p_checked => NULL) AS r`, orderID)
+	return fmt.Sprintf(`SELECT r.outcome FROM payments.start_refund('shop', 'rf_%[1]s', 'POST /v1/refunds', sha256('x'),
+		'%[1]s', 'rf_%[1]s', 't', 100) AS r`, orderID)
 }
 
 func finishAttempt(key, orderID, attemptID, result string) string {
@@ -95,7 +44,7 @@ func payOrder(orderID string) string {
 
 // A function call that was blocked by the migration continues with the function's old body. That body must still work
 // with the new types and functions.
-var callsOfSchema18 = calls{
+var underWay = calls{
 	"a charge of a new order":  {call: startCharge("fresh")},
 	"a charge of a paid order": {before: payOrder("paid"), call: strings.Replace(startCharge("paid"), "'paid'", "'another-key'", 1)},
 	"a charge that succeeds":   {before: startCharge("ends"), call: finishAttempt("ends", "ends", "ch_ends", "succeeded")},
@@ -103,27 +52,12 @@ var callsOfSchema18 = calls{
 	"a new refund":             {before: payOrder("back"), call: startRefund("back")},
 	"a refund that succeeds":   {before: payOrder("done") + ";" + startRefund("done"), call: finishAttempt("rf_done", "done", "rf_done", "succeeded")},
 	"the reconciler":           {before: startCharge("due"), call: `SELECT r.task FROM payments.claim_due_movement('shop', 'due', 'ch_due', p_lease => '1 min') AS r`},
-}
 
-// releasedServer describes how a server of an old release uses the database, so that a test can imitate it.
-type releasedServer struct {
-	release upgrade.Release
-	calls   calls
-	// retried lists the SQLSTATEs after which the old server repeats its call, or tells its client to retry.
-	retried []string
-	// keepsWorking means that the old server's calls must succeed once the migration has finished.
-	keepsWorking bool
-}
-
-func (s releasedServer) accepts(err error) bool {
-	return err == nil || slices.Contains(s.retried, guard.SQLState(err)) || s.keepsWorking && namesDroppedFunction(err)
-}
-
-// namesDroppedFunction recognizes the error of a prepared statement whose function no longer exists. The error occurs
-// if PostgreSQL analyzes the statement again just as the migration replaces the function by one with more parameters.
-// A server of release 0.4.0 responds 503 to that one call.
-func namesDroppedFunction(err error) bool {
-	return guard.SQLState(err) == "XX000" && strings.Contains(err.Error(), "cache lookup failed for function")
+	"a look at an order": {call: `SELECT to_json(o) FROM payments.get_order('shop', 'parted') AS o`},
+	"a list of orders":   {call: `SELECT to_json(o) FROM payments.list_orders('shop', p_provider => 'wechat') AS o`},
+	"a list of due work": {call: `SELECT * FROM payments.list_due('{wechat}')`},
+	"a provider's report": {call: `SELECT to_json(r.movement) FROM payments.record_evidence(
+		'shop', 'refunding', 'pending-1', '{"result": "declined", "code": "X", "final": true}') AS r`},
 }
 
 // knows is the state of an old server's connection when the migration starts:
@@ -142,25 +76,21 @@ const (
 // would be a 500 for a client.
 func TestCallsUnderWay(t *testing.T) {
 	t.Parallel()
-	for _, server := range []releasedServer{
-		{release: upgrade.Releases[0], calls: callsOfSchema3, retried: []string{"57P03", "40P01", "55P03"}},
-		{release: upgrade.Releases[3], calls: callsOfSchema18, retried: []string{"40P01", "55P03", "42703", "42883"}, keepsWorking: true},
-	} {
-		for name, known := range map[string]knows{"new connections": nothing, "prepared ones": prepared, "used ones": used} {
-			t.Run(server.release.Name()+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				callsUnderWay(t, server, known)
-			})
-		}
+	for name, known := range map[string]knows{"new connections": nothing, "prepared ones": prepared, "used ones": used} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			callsUnderWay(t, known)
+		})
 	}
 }
 
-func callsUnderWay(t *testing.T, server releasedServer, known knows) {
+func callsUnderWay(t *testing.T, known knows) {
 	t.Helper()
-	underWay := server.calls
 	db := pgtest.Empty(t)
 	admin := db.Conn(t)
-	require.NoError(t, server.release.Restore(t.Context(), admin))
+	require.NoError(t, upgrade.Releases[len(upgrade.Releases)-1].Restore(t.Context(), admin))
+	// Restoring the dump counts as a loss of commits.
+	pgtest.RunScript(t, admin, "SELECT payments.get_recovery(); SELECT payments.end_recovery()")
 	_, err := admin.Exec(t.Context(), "SELECT pg_advisory_lock(42)")
 	require.NoError(t, err)
 
@@ -224,16 +154,16 @@ func callsUnderWay(t *testing.T, server releasedServer, known knows) {
 	require.NoError(t, <-migrated)
 	for range conns {
 		got := <-answers
-		if !server.accepts(got.err) {
+		if got.err != nil && !postgres.IsRetryable(got.err) {
 			t.Errorf("%s, under way: %v", got.name, got.err)
 		}
 	}
 	for name, conn := range conns {
 		_, err := conn.Exec(t.Context(), "call")
-		if err == nil && server.keepsWorking {
+		if err == nil {
 			_, err = conn.Exec(t.Context(), "first")
 		}
-		if !server.accepts(err) || server.keepsWorking && err != nil {
+		if err != nil {
 			t.Errorf("%s, again: %v", name, err)
 		}
 	}

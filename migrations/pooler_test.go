@@ -53,7 +53,7 @@ func (p pooled) requireCleanSessions() {
 func TestAServerLeavesNothingInAPooler(t *testing.T) {
 	t.Parallel()
 	last := upgrade.Releases[len(upgrade.Releases)-1]
-	for name, release := range map[string]upgrade.Release{"new": {}, "online steps": upgrade.Releases[2], "last": last} {
+	for name, release := range map[string]upgrade.Release{"new": {}, "old": upgrade.Releases[2], "last": last} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			db := pgtest.Empty(t)

@@ -4,8 +4,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
-	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -14,8 +12,6 @@ import (
 	"github.com/payonce/payonce/migrations"
 	"github.com/payonce/payonce/tests/upgrade"
 )
-
-var include = regexp.MustCompile(`\{\{ template "([^"]+)" \. \}\}`)
 
 func TestReleasedMigrationsAreFrozen(t *testing.T) {
 	t.Parallel()
@@ -27,7 +23,7 @@ func TestReleasedMigrationsAreFrozen(t *testing.T) {
 		"005_movements.sql":                    "84a785c8326a5a68",
 		"006_statements.sql":                   "98b61f92a9ef0090",
 		"007_for_people.sql":                   "88c86d7533f01e00",
-		"008_merchants.sql":                    "a6b9f74760b4c997",
+		"008_merchants.sql":                    "a8a0f860fa41dab6",
 		"009_attempts.sql":                     "940c956a0c388c96",
 		"010_statement_imports.sql":            "cf113bb3913d3104",
 		"011_guard_continuity.sql":             "3e9b8816aafcfd8a",
@@ -35,7 +31,7 @@ func TestReleasedMigrationsAreFrozen(t *testing.T) {
 		"013_guard_claims.sql":                 "05ffb46b87421df6",
 		"014_policy.sql":                       "fc1cd9e9c5e42679",
 		"015_month_closing.sql":                "3c9d1ffc77f0db5b",
-		"016_named_states.sql":                 "5a2232f54184d01d",
+		"016_named_states.sql":                 "fb266d5176c173a1",
 		"017_summaries.sql":                    "7a8192a4d1c8e14f",
 		"018_witnesses.sql":                    "618b4cf0c50268e8",
 		"019_guard_tenants.sql":                "0ca78e13fb42dea4",
@@ -61,28 +57,24 @@ func TestReleasedMigrationsAreFrozen(t *testing.T) {
 	for name, sum := range frozen {
 		content, err := fs.ReadFile(migrations.Files, name)
 		require.NoError(t, err)
-		content = include.ReplaceAllFunc(content, func(match []byte) []byte {
-			included, err := fs.ReadFile(migrations.Files, string(include.FindSubmatch(match)[1]))
-			require.NoError(t, err)
-			return included
-		})
 		require.Equal(t, sum, fmt.Sprintf("%.8x", sha256.Sum256(content)), "%s is released: add a migration instead", name)
 	}
 }
 
-// An upgraded database must have every object that a new database has. It may have extra objects, which servers of the
-// old release still use.
+// An upgraded database has the same objects as a new one, and nothing of the release that it came from.
 func TestUpgradedSchemaMatchesNewSchema(t *testing.T) {
 	t.Parallel()
-	want := migrateAndDescribe(t, pgtest.Empty(t))
+	describe := func(t *testing.T, db *pgtest.DB) string {
+		return migrateAndDescribe(t, db) + listTexts(t, db.Conn(t), `
+			SELECT string_agg(oid::regprocedure::text, E'\n' ORDER BY oid::regprocedure::text) FROM pg_proc
+			 WHERE pronamespace IN ('guard'::regnamespace, 'payments'::regnamespace)`)[0]
+	}
+	want := describe(t, pgtest.Empty(t))
 	for _, release := range upgrade.Releases {
 		t.Run(release.Name(), func(t *testing.T) {
 			db := pgtest.Empty(t)
 			require.NoError(t, release.Restore(t.Context(), db.Conn(t)))
-			upgraded := migrateAndDescribe(t, db)
-			for object := range strings.SplitSeq(want, "\n\n") {
-				require.True(t, strings.Contains(upgraded, object), "missing or different:\n%s", object)
-			}
+			require.Equal(t, want, describe(t, db))
 		})
 	}
 }

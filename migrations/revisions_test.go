@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io/fs"
 	"testing"
-	"testing/fstest"
 
 	"github.com/stretchr/testify/require"
 
@@ -40,8 +39,9 @@ func TestOnWhichDatabasesAProgramRuns(t *testing.T) {
 		{1, 0, "Use the newer one"}, {1, 2, "Use the newer one"},
 		{-1, -1, "run `payonce migrate`"}, {0, -1, "run `payonce migrate`"},
 	} {
-		own := migrations.Own
-		err := migrations.Installed{Schema: own.Schema + c.schemas, Revision: own.Revision + int(c.revisions)}.Check()
+		err := migrations.Installed{
+			Schema: migrations.Newest + c.schemas, Revision: migrations.Own.Revision + int(c.revisions), IsFilled: true,
+		}.Check()
 		if c.refusal == "" {
 			require.NoError(t, err, c)
 		} else {
@@ -113,14 +113,6 @@ func TestANewerGuardIsKept(t *testing.T) {
 	require.NoError(t, rollBack(t, db))
 	require.NoError(t, migrations.Apply(t.Context(), conn))
 	require.Equal(t, want, dump(t, db))
-
-	// A retired payment function still becomes a stub, as in an install of both schemas.
-	functions := upgrade.Copy(sql.Files)
-	delete(functions, "payments/installation/get_policy.sql")
-	functions["retired.txt"] = &fstest.MapFile{Data: []byte("payments.get_policy\n")}
-	require.NoError(t, migrations.ApplyFiles(t.Context(), conn, migrations.Files, functions))
-	_, err := conn.Exec(t.Context(), "SELECT payments.get_policy()")
-	require.ErrorContains(t, err, "57P03")
 }
 
 func TestMigrateRepairsAMissingGuardVersion(t *testing.T) {

@@ -53,7 +53,7 @@ BEGIN
                 SELECT c.oid, c.relnamespace FROM pg_catalog.pg_class AS c) AS o (oid, namespace)
           JOIN pg_catalog.pg_namespace AS n ON n.oid = o.namespace
          WHERE n.nspname = ANY (ARRAY[{{schemas}}])), '{}'), true);
-    -- The stubs of retired functions are left out, because they are not SECURITY DEFINER.
+    -- Leave out the stubs that an old install may have left, which are not SECURITY DEFINER.
     PERFORM pg_catalog.set_config('payonce.had_grants', coalesce((
         SELECT pg_catalog.jsonb_agg(g)::text
           FROM (SELECT p.pronamespace, p.proname, e.grantee, e.is_grantable

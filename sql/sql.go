@@ -42,10 +42,10 @@ func Before(guardVersion int, schemas ...string) string {
 func formatSchemas(schemas []string) string { return "'" + strings.Join(schemas, "', '") + "'" }
 
 // Install returns the SQL that installs all functions of the given schemas, to run in one transaction. The SQL also
-// drops the installed functions that this version no longer has, or replaces them with stubs (see install.sql).
+// drops the installed functions that this version no longer has.
 // "migrations" is the text of the migrations that create the schemas' tables. The transaction must name the service's
 // role in the setting payonce.grantee.
-func Install(files fs.FS, migrations string, version int32, guardVersion int, schemas ...string) (string, error) {
+func Install(files fs.FS, migrations string, guardVersion int, schemas ...string) (string, error) {
 	// Skip the check of function bodies, so that the functions can be created in any order.
 	parts := []string{"SET LOCAL check_function_bodies = off;"}
 	var last, routines []string
@@ -81,7 +81,6 @@ func Install(files fs.FS, migrations string, version int32, guardVersion int, sc
 	}
 	parts = append(parts, last...)
 	return strings.NewReplacer(
-		"{{version}}", strconv.Itoa(int(version)),
 		"{{guard_version}}", strconv.Itoa(guardVersion),
 		"{{schemas}}", formatSchemas(schemas),
 		"{{routines}}", formatNames(routines, schemas),
@@ -90,11 +89,10 @@ func Install(files fs.FS, migrations string, version int32, guardVersion int, sc
 	).Replace(strings.Join(parts, "\n")), nil
 }
 
-// adaptToPayments adapts install.sql to an install that keeps a newer guard. That file is part of the packages'
-// guard.sql, so editing it would need a new GuardVersion. Only its first block concerns the payment functions.
+// adaptToPayments adapts install.sql to an install that keeps a newer guard. Only its first block concerns the payment
+// functions.
 func adaptToPayments(install string) string {
 	const end = "\n$do$;\n"
 	first, _, _ := strings.Cut(install, end)
-	return strings.Replace(first, "pg_catalog.cardinality(c_schemas) = 1", "false", 1) + end +
-		"SELECT guard.grant_access(pg_catalog.current_setting('payonce.grantee'));"
+	return first + end + "SELECT guard.grant_access(pg_catalog.current_setting('payonce.grantee'));"
 }

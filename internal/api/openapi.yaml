@@ -1390,7 +1390,7 @@ components:
         currency: { $ref: '#/components/schemas/RequestCurrency' }
         metadata: { $ref: '#/components/schemas/RequestMetadata' }
         expires_at:
-          description: When the order closes if it is not paid. Without it, the order closes `--checkout-time` after its last charge. A number of seconds since 1970 is accepted too.
+          description: When the order closes if it is not paid. Without it, the order closes `--checkout-time` after its last charge. A number of seconds since 1970 is accepted too. A time after `9999-12-31T00:00:00Z` is stored as that time.
           type: [string, 'null']
           format: date-time
         items:

@@ -22,10 +22,11 @@ func newMigrate() *cobra.Command {
 		Use:   "migrate",
 		Short: "Install payonce in the database, or upgrade it to this version",
 		Long: `Creates or alters tables, installs the SQL functions, and grants the server its
-privileges, which a restored dump may lack. That is one transaction. It then builds
-missing indexes while payments continue. If it fails or is stopped, you can run it
-again. See docs/upgrading.md for running servers. Connect as the role that is to
-own the schemas guard and payments, and directly or through a session pooler.
+privileges, which a restored dump may lack. That is one transaction. It then fills
+new columns and builds missing indexes while payments continue. If it fails or is
+stopped, run it again. Stop any server that is older than the previous release
+first (docs/upgrading.md). Connect as the role that is to own the schemas guard
+and payments, and directly or through a session pooler.
 
 It keeps the functions of a newer release. --rollback replaces that release's
 payment functions with those of this program, if the schema version is the same.
@@ -83,8 +84,7 @@ func runMigration(cmd *cobra.Command, conn *pgx.Conn, rollback bool) error {
 		report(fmt.Sprintf("upgraded the payment functions from revision %d to %d",
 			before.Revision, migrations.Own.Revision))
 	case rollback:
-		report("there was nothing to roll back: the database has this release's functions. " +
-			"To go further back, use the earlier release's program")
+		report("there was nothing to roll back: the database has this release's functions")
 	}
 	if err := migrator.Finish(cmd.Context()); err != nil {
 		return fmt.Errorf("%w\nThe servers can run. Run `payonce migrate` again to finish the upgrade", err)

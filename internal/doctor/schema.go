@@ -52,6 +52,8 @@ func checkSchema(ctx context.Context, p *target) ([]Finding, error) {
 		return []Finding{SchemaOld.newFinding("the database has schema version %d, this program needs %d", have, want)}, nil
 	case have > want:
 		return []Finding{SchemaNew.newFinding("the database has schema version %d, this program knows %d", have, want)}, nil
+	case !installed.IsFilled:
+		return []Finding{SchemaOld.newFinding("the upgrade to schema version %d is not finished", have)}, nil
 	}
 	return nil, nil
 }

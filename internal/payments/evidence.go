@@ -54,7 +54,7 @@ type evidence struct {
 	RefundTradeNo  text            `json:"refund_trade_no,omitempty"`
 	RefundAmount   int64           `json:"refund_amount,omitempty"`
 	Undelivered    bool            `json:"undelivered,omitempty"`
-	Final          bool            `json:"final,omitempty"` // record_evidence documents it; the SQL type lacks it.
+	Final          bool            `json:"final,omitempty"`
 	DisputeID      text            `json:"dispute_id,omitempty"`
 	DisputeAmount  int64           `json:"dispute_amount,omitempty"`
 	Reinstated     int64           `json:"reinstated,omitempty"`

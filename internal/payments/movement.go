@@ -40,7 +40,7 @@ func (s Status) DisputeOutcome() string {
 
 // origin says who started a movement. Only the values that the Go code treats specially have constants:
 //   - automatic is payonce's own refund of an extra payment.
-//   - legacy is a row from before schema 9.
+//   - legacy is an old row. It does not say whether it is a direct debit, and its failure is no proof.
 //   - manual is a refund that was made outside the provider, and that an operator recorded.
 type origin string
 
@@ -105,7 +105,7 @@ type Movement struct {
 	sentAt     time.Time
 }
 
-// HasGivenUpReference reports whether release 0.8.0 gave this failed charge's reference to a later charge. The provider
+// HasGivenUpReference reports whether this failed charge's reference was given to a later charge. The provider
 // cannot be asked about such a charge.
 func (m Movement) HasGivenUpReference() bool { return m.Unused && m.Number == m.ID }
 
@@ -160,8 +160,8 @@ func (m Movement) refund(reason string) psp.RefundRequest {
 	return request
 }
 
-// movesMoney reports whether our request alone can move the money, without an action by the buyer. Rows from before
-// schema 9 do not record this, so for them movesMoney returns true to be safe.
+// movesMoney reports whether our request alone can move the money, without an action by the buyer. Legacy rows
+// do not record this, so for them movesMoney returns true to be safe.
 func (m Movement) movesMoney() bool { return m.direct || m.origin == legacy }
 
 // anticipate updates m to the state that SQL will probably store for this result. The response can then be built

@@ -110,7 +110,7 @@ type Order struct {
 	// Deliverable says whether the shop may deliver the order. If it may not, UndeliverableReason says why.
 	Deliverable         bool   `json:"deliverable"`
 	UndeliverableReason string `json:"undeliverable_reason"`
-	// PaymentStatus says what has become of the buyer's money. It is empty in lists, and on the functions of 0.10.0.
+	// PaymentStatus says what has become of the buyer's money. It is empty in lists.
 	PaymentStatus string `json:"payment_status"`
 	// RefusedAt is zero unless the merchant has refused the order.
 	RefusedAt time.Time `json:"refused_at"`
@@ -127,9 +127,10 @@ type Order struct {
 
 // Order returns an order of the merchant in its present state.
 func (s *Service) Order(ctx context.Context, merchant, orderID string) (Order, error) {
-	order, err := s.readOrder(ctx, merchant, orderID)
+	var order Order
+	err := s.db.QueryRow(ctx, getOrderSQL, merchant, orderID).Scan(&order)
 	if errors.Is(err, pgx.ErrNoRows) && s.lookUpUnknown(ctx, merchant, orderID) {
-		order, err = s.readOrder(ctx, merchant, orderID)
+		err = s.db.QueryRow(ctx, getOrderSQL, merchant, orderID).Scan(&order)
 	}
 	if errors.Is(err, pgx.ErrNoRows) {
 		err = ErrNotFound
@@ -138,15 +139,6 @@ func (s *Service) Order(ctx context.Context, merchant, orderID string) (Order, e
 		return Order{}, fmt.Errorf("read order %s: %w", orderID, err)
 	}
 	return order, nil
-}
-
-// readOrder tries read_order each time, so that a running server notices `payonce migrate`.
-func (s *Service) readOrder(ctx context.Context, merchant, orderID string) (order Order, err error) {
-	err = s.db.QueryRow(ctx, readOrderSQL, merchant, orderID).Scan(&order)
-	if postgres.IsUndefinedFunction(err) {
-		err = s.db.QueryRow(ctx, getOrderSQL, merchant, orderID).Scan(&order)
-	}
-	return order, err
 }
 
 // OrderFilter selects the orders to list. An empty field matches all.

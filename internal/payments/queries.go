@@ -40,9 +40,6 @@ const (
 	getMovementSQL = `SELECT ` + movementColumnList + `
   FROM payments.get_movement(p_merchant => $1::text, p_movement_id => $2::text, p_kind => $3::text) AS r`
 
-	// readOrderSQL is not in Statements, because the functions of 0.10.0 lack read_order.
-	readOrderSQL = `SELECT o FROM payments.read_order(p_merchant => $1::text, p_order_id => $2::text) AS o`
-
 	getOrderSQL = `SELECT pg_catalog.to_json(o) FROM payments.get_order(p_merchant => $1::text, p_order_id => $2::text) AS o`
 
 	listOrdersSQL = `SELECT pg_catalog.to_json(o)

@@ -83,7 +83,7 @@ func (r *MovementRow) Movement() Movement {
 	}
 }
 
-// numberOf returns a row's reference. Rows from schema version 3 have none stored. Their reference was the order ID,
+// numberOf returns a row's reference. The oldest rows have none stored. Their reference was the order ID,
 // followed at Stripe by a slash and the attempt's number.
 func numberOf(number *string, provider, orderID string, attempt *int32) string {
 	switch {

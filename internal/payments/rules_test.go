@@ -48,12 +48,6 @@ func TestAnAttemptKeepsItsReference(t *testing.T) {
 			step{`test.event('refund_partial', '{"refund_number": "r", "refund_trade_no": "re_2", "refund_amount": 300}')`, "applied"},
 			step{`test.event('refund_partial', '{"refund_number": "r", "refund_trade_no": "re_2", "refund_amount": 300}')`, "applied"},
 			step{`test.summary()`, "partially_refunded 600; charge succeeded, refund succeeded, refund succeeded; case refunded_twice"}),
-		"a server of 0.8.0 reopens a charge whose reference it calls spent and unused": {
-			{`test.start('o', 'k', '2c2p', false)`, "claimed"},
-			{`test.finish('k', '{"result": "not_applied", "spent": true, "unused": true}')`, "released unsent"},
-			{`test.start('o', 'k2', '2c2p', false)`, "claimed"},
-			{`string_agg(movement_id || ' ' || number, ', ') FROM payments.movements`, "ch_k o"},
-		},
 		"a spent charge reference is replaced": {
 			{`test.start('o', 'k', 'alipay', false)`, "claimed"},
 			{`test.finish('k', '{"result": "not_applied", "spent": true}')`, "released unsent"},

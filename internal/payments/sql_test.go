@@ -17,8 +17,11 @@ const helpers = `CREATE SCHEMA test;
 CREATE FUNCTION test.start(p_order text, p_key text, p_provider text, p_direct boolean, p_checked text DEFAULT NULL) RETURNS text LANGUAGE sql AS $$
 	SELECT outcome FROM payments.start_charge('m', p_key, 'POST /v1/charges', sha256('a'), p_order, 'ch_' || p_key, p_provider, 1000, 'CNY',
 		p_order, p_order || '-', p_direct, p_checkout => '1 day', p_checked => p_checked) $$;
-CREATE FUNCTION test.refund(p_order text, p_key text, p_id text, p_checked text DEFAULT NULL) RETURNS text LANGUAGE sql AS $$
-	SELECT outcome FROM payments.start_refund('m', p_key, 'POST /v1/refunds', sha256('a'), p_order, p_id, p_key, 300, p_checked => p_checked) $$;
+-- With p_queried, the caller has queried that attempt, and its provider has no list of refunds.
+CREATE FUNCTION test.refund(p_order text, p_key text, p_id text, p_queried text DEFAULT NULL)
+RETURNS text LANGUAGE sql AS $$
+	SELECT outcome FROM payments.start_refund('m', p_key, 'POST /v1/refunds', sha256('a'), p_order, p_id, p_key, 300,
+		p_queried => p_queried, p_listed => CASE WHEN p_queried IS NOT NULL THEN 'no_list' END) $$;
 -- Ends the key's attempt as the server does, and returns the outcome with the attempt's state.
 CREATE FUNCTION test.finish(p_key text, p_evidence jsonb) RETURNS text LANGUAGE plpgsql AS $$
 DECLARE

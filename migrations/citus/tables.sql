@@ -17,8 +17,6 @@ BEGIN
     DROP TRIGGER charged_orders_stay ON payments.orders;
     DROP TRIGGER late_data_is_erased ON payments.orders;
     DROP TRIGGER late_data_is_erased ON payments.movements;
-    DROP TRIGGER only_for_reading ON payments.charges;
-    DROP TRIGGER only_for_reading ON payments.refunds;
     -- These two indexes keep IDs unique across all merchants that share a provider account. They must be dropped,
     -- because Citus requires every unique index to include the merchant column. So on Citus, merchants cannot safely
     -- share an account: each needs its own provider accounts, listed in the merchants file.

@@ -134,8 +134,8 @@ var columnsSince36 = map[string]string{
 	"payments.cases WHERE kind = 'order_held' AND resolved_at IS NOT NULL":  "case_id, order_id, detail, reason",
 	"payments.cases WHERE stops_delivery":                                   "case_id",
 	"payments.refusals WHERE owed":                                          "order_id, due_at",
-	"payments.orders WHERE uneventful":                                      "order_id, lane",
-	"payments.orders WHERE NOT uneventful":                                  "order_id, lane",
+	"payments.orders WHERE uneventful AND NOT adopted":                      "order_id, lane",
+	"payments.orders WHERE NOT uneventful AND NOT adopted":                  "order_id, lane",
 }
 
 // columnsSinceRevision1 is like columnsSince18, for dumps of 0.10.0 or later.

@@ -63,6 +63,40 @@ func TestGuardWorkInFlight(t *testing.T) {
 	})
 }
 
+// The dump contains the release's functions, so they store the two new keys.
+func TestKeysOfEveryRelease(t *testing.T) {
+	forEachRelease(t, Releases, func(t *testing.T, release Release) {
+		db := pgtest.Empty(t)
+		require.NoError(t, release.Restore(t.Context(), db.Conn(t)))
+		conn := db.Conn(t)
+		pgtest.RunScript(t, conn, `
+			SELECT guard.complete('app', 'ended', fence, 201, '{}', 'made')
+			  FROM guard.claim('app', 'ended', 'POST /', sha256(''));
+			SELECT guard.abandon('app', 'unclear', fence) FROM guard.claim('app', 'unclear', 'POST /', sha256(''))`)
+		const completed = ` FROM (SELECT * FROM guard.idempotency_keys
+			WHERE completed_at IS NOT NULL AND expires_at > now() + interval '1 hour' OFFSET 0) AS k`
+		want := queryStrings(t, conn, "SELECT (k.key, 'replay', k.response_status, k.response_body)::text"+completed)
+		require.Greater(t, len(want), 20)
+
+		require.NoError(t, migrations.Apply(t.Context(), db.Conn(t)))
+
+		require.ElementsMatch(t, want, queryStrings(t, conn,
+			"SELECT (k.key, c.outcome, c.response_status, c.response_body)::text"+completed+
+				", guard.claim(k.scope, k.key, k.request_path, k.request_hash) AS c"))
+		for key, want := range map[string]struct {
+			status int
+			text   string
+		}{"ended": {201, "made"}, "unclear": {409, "outcome_unknown"}} {
+			var status int
+			var body string
+			const start = "CALL guard.start('app', $1, 'POST /', '', gen_random_uuid())"
+			require.NoError(t, conn.QueryRow(t.Context(), start, key).Scan(nil, nil, nil, &status, nil, &body), key)
+			require.Equal(t, want.status, status, key)
+			require.Contains(t, body, want.text, key)
+		}
+	})
+}
+
 // Release 0.8.0 stored the header "7,7" as the key "7". A retry after the upgrade must find that key.
 func TestShortRepeatedKeyOfARelease(t *testing.T) {
 	shortened := slices.DeleteFunc(slices.Clone(Releases), func(r Release) bool { return r.Schema != 32 })

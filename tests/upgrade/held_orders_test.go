@@ -58,7 +58,7 @@ func TestUpgradeOpensTheCasesOfHeldOrders(t *testing.T) {
 	read := func(sql string) []string { return queryStrings(t, db.Conn(t), sql) }
 	const (
 		reasons = `SELECT o.merchant || ' ' || o.order_id || ' ' || coalesce(d.undeliverable_reason, 'yes')
-			FROM payments.orders AS o, payments.build_order_state(o) AS d`
+			FROM payments.orders AS o, payments.get_order(o.merchant, o.order_id) AS d`
 		work = `SELECT (order_id, kind, reference, occurrence)::text FROM payments.outbox WHERE kind <> 'case_opened'
 			UNION ALL SELECT (movement_id, status)::text FROM payments.movements
 			UNION ALL SELECT (order_id, tries, due_at)::text FROM payments.refusals`

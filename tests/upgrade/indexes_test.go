@@ -37,8 +37,13 @@ func restoreWithOrders(t *testing.T, orders int) *pgtest.DB {
 		SET session_replication_role = replica;
 		INSERT INTO payments.orders SELECT r.*
 		  FROM payments.orders AS o, generate_series(1, %[1]d) AS n,
-		       jsonb_populate_record(o, jsonb_build_object('order_id', 'many-' || n, 'paid_charge_id', 'many-' || n)) AS r
+		       jsonb_populate_record(o, jsonb_build_object('order_id', 'many-' || n, 'paid_charge_id', 'many-' || n,
+		                                                   'created_at', o.created_at + n * interval '1 ms')) AS r
 		 WHERE o.order_id = 'quicker';
+		INSERT INTO payments.outbox SELECT r.*
+		  FROM payments.outbox AS e, generate_series(1, %[1]d) AS n,
+		       jsonb_populate_record(e, jsonb_build_object('order_id', 'many-' || n, 'delivered_at', now())) AS r
+		 WHERE e.order_id = 'quicker' AND e.kind = 'order_confirmation';
 		INSERT INTO payments.movements SELECT r.*
 		  FROM payments.movements AS m, generate_series(1, %[1]d) AS n, concat('many-', n) AS id,
 		       jsonb_populate_record(m, jsonb_build_object('order_id', id, 'movement_id', id, 'number', id,

@@ -131,7 +131,7 @@ BEGIN
                 SELECT c.oid, c.relnamespace FROM pg_catalog.pg_class AS c) AS o (oid, namespace)
           JOIN pg_catalog.pg_namespace AS n ON n.oid = o.namespace
          WHERE n.nspname = ANY (ARRAY['guard'])), '{}'), true);
-    -- The stubs of retired functions are left out, because they are not SECURITY DEFINER.
+    -- Leave out the stubs that an old install may have left, which are not SECURITY DEFINER.
     PERFORM pg_catalog.set_config('payonce.had_grants', coalesce((
         SELECT pg_catalog.jsonb_agg(g)::text
           FROM (SELECT p.pronamespace, p.proname, e.grantee, e.is_grantable
@@ -977,8 +977,7 @@ BEGIN
                    'resolve_key']),
                ('reconciler', ARRAY['next_doubt', 'settle_doubt'], ARRAY['lock_doubt', 'settle_doubt_with_remark'])
            ) AS a (kind, entries, others)
-      JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others)
-     WHERE p.prosecdef OR p.prokind = 'p'; -- This leaves out the stubs of retired functions.
+      JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others);
 END;
 $function$;
 
@@ -6144,67 +6143,28 @@ DECLARE
         'guard.renewals',
         'guard.result',
         'guard.upgrades']::text[];
-    c_gone     CONSTANT text := 'Gone since version 19.';
     c_had      CONSTANT pg_catalog.oid[] := pg_catalog.current_setting('payonce.had');
     -- The service's role, or null if this install grants nothing to a new role.
     c_app      CONSTANT pg_catalog.oid := (
         SELECT r.oid FROM pg_catalog.pg_roles AS r WHERE r.rolname = pg_catalog.current_setting('payonce.grantee'));
-    -- If only the guard of a payment server is installed, the server's older functions may still call the old guard.
-    c_partial  CONSTANT boolean := pg_catalog.cardinality(c_schemas) = 1
-        AND EXISTS (SELECT FROM pg_catalog.pg_class AS c WHERE c.relname = 'payonce_schema_version');
-    v_routines pg_catalog.regprocedure[] := c_routines;
     v_object   record;
     v_role     pg_catalog.regrole;
 BEGIN
-    -- Retire the functions that this version no longer has. Servers of the old version may still call them. A function
-    -- is dropped if the same call resolves to its successor, or if only the guard itself called it. Otherwise it is
-    -- replaced with a stub that raises the retryable error 57P03, and the next version drops the stub.
+    -- Drop the functions that this version no longer has, and the other signatures of those that it has.
     FOR v_object IN
-        SELECT p.oid::pg_catalog.regprocedure AS name, n.nspname = 'guard' AS in_guard,
-               pg_catalog.format('%I.%I(%s) RETURNS %s', n.nspname, p.proname,
-                   pg_catalog.pg_get_function_arguments(p.oid), pg_catalog.pg_get_function_result(p.oid)) AS head,
-               coalesce(pg_catalog.obj_description(p.oid, 'pg_proc'), '') AS comment,
-               p.prorettype = 'pg_catalog.trigger'::pg_catalog.regtype
-                   OR p.pronargs BETWEEN s.pronargs - s.pronargdefaults AND s.pronargs
-                   AND (s.proargtypes::oid[])[0:p.pronargs - 1] = (p.proargtypes::oid[])[0:p.pronargs - 1]
-                   AND s.proargnames[1:p.pronargs] = coalesce(p.proargnames[1:p.pronargs], '{}') AS needless
+        SELECT p.oid::pg_catalog.regprocedure AS name
           FROM pg_catalog.pg_proc AS p
           JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace AND n.nspname = ANY (c_schemas)
-          LEFT JOIN pg_catalog.pg_proc AS s
-            ON s.pronamespace = p.pronamespace AND s.proname = p.proname AND s.oid = ANY (c_routines::oid[])
          WHERE p.oid <> ALL (c_routines::oid[])
-           AND (s.oid IS NOT NULL OR n.nspname || '.' || p.proname = ANY (c_retired))
            AND p.prokind = 'f' AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp']
+           AND (n.nspname || '.' || p.proname = ANY (c_retired) OR (p.pronamespace, p.proname) IN (
+               SELECT s.pronamespace, s.proname FROM pg_catalog.pg_proc AS s WHERE s.oid = ANY (c_routines::oid[])))
     LOOP
-        IF v_object.needless
-            OR NOT c_partial AND v_object.in_guard AND v_object.comment LIKE 'Internal:%'
-            OR NOT c_partial AND v_object.comment LIKE 'Gone since version %' AND v_object.comment <> c_gone
-        THEN
-            EXECUTE pg_catalog.format('DROP FUNCTION %s', v_object.name);
-            CONTINUE;
-        END IF;
-        v_routines := v_routines || v_object.name;
-        CONTINUE WHEN c_partial;
-        EXECUTE pg_catalog.format(
-            'CREATE OR REPLACE FUNCTION %s LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS %L', v_object.head,
-            'BEGIN RAISE EXCEPTION ''payonce was upgraded, and this function is gone'' USING ERRCODE = ''57P03''; END');
-        EXECUTE pg_catalog.format('COMMENT ON FUNCTION %s IS %L', v_object.name, c_gone);
-    END LOOP;
-
-    -- Drop a retired table once no function uses its row type any more.
-    FOR v_object IN
-        SELECT t.name
-          FROM pg_catalog.unnest(c_tables) AS t (name)
-          JOIN pg_catalog.pg_class AS c ON c.oid = pg_catalog.to_regclass(t.name) AND c.relkind = 'r'
-         WHERE pg_catalog.obj_description(c.oid, 'pg_class') LIKE 'Gone since version %'
-           AND NOT EXISTS (SELECT FROM pg_catalog.pg_depend AS d
-                            WHERE d.refobjid = c.reltype AND d.classid = 'pg_catalog.pg_proc'::pg_catalog.regclass)
-    LOOP
-        EXECUTE 'DROP TABLE ' || v_object.name || ' CASCADE';
+        EXECUTE pg_catalog.format('DROP FUNCTION %s', v_object.name);
     END LOOP;
 
     -- A new routine starts with EXECUTE for PUBLIC, and so does one from a dump without privileges.
-    EXECUTE pg_catalog.format('REVOKE ALL ON ROUTINE %s FROM PUBLIC', pg_catalog.array_to_string(v_routines, ', '));
+    EXECUTE pg_catalog.format('REVOKE ALL ON ROUTINE %s FROM PUBLIC', pg_catalog.array_to_string(c_routines, ', '));
     -- "private" marks the objects that the service's role must not keep. grants.sql grants again what it needs.
     FOR v_object IN
         SELECT 'ROUTINE' AS kind, p.oid::pg_catalog.regprocedure::text AS name, p.oid, p.proowner AS owner,

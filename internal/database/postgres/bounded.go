@@ -146,12 +146,6 @@ func IsDenied(err error) bool {
 	return ok && refused.Code == "42501"
 }
 
-// IsUndefinedFunction reports whether err says that a function does not exist.
-func IsUndefinedFunction(err error) bool {
-	reported, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && reported.Code == "42883"
-}
-
 // IsUniqueViolation reports whether err is a violation of the named unique index.
 func IsUniqueViolation(err error, index string) bool {
 	var reported *pgconn.PgError
@@ -161,6 +155,9 @@ func IsUniqueViolation(err error, index string) bool {
 // IsRetryable reports whether a failed call is worth repeating. That is so if its result is unknown, PostgreSQL is
 // unavailable, it conflicted with another transaction, or a migration changed the schema during the call.
 func IsRetryable(err error) bool {
+	if _, isUnreadable := errors.AsType[pgx.ScanArgError](err); isUnreadable {
+		return false // The database has responded, and would send the same row again.
+	}
 	var reported *pgconn.PgError
 	var unconnected *pgconn.ConnectError
 	if !errors.As(err, &reported) || errors.As(err, &unconnected) {

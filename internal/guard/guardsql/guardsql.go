@@ -57,7 +57,7 @@ func write(w io.Writer, migrations, functions fs.FS, version int, options Option
 	if err != nil {
 		return err
 	}
-	install, err := sql.Install(functions, tables, int32(version), version, "guard") //nolint:gosec // a small number
+	install, err := sql.Install(functions, tables, version, "guard")
 	if err != nil {
 		return err
 	}

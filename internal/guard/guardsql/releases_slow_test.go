@@ -4,10 +4,8 @@ package guardsql
 
 import (
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -77,46 +75,4 @@ func TestGrantsOfAReleaseSurvive(t *testing.T) {
 		require.Equal(t, name == "direct grants", mayCall(t, conn, "payonce_app", "claim"), name)
 		require.False(t, mayCall(t, conn, service.name, "grant_access"), name)
 	}
-}
-
-// runRepairQuery runs the query under a heading of the page about earlier installs, and returns its rows.
-func runRepairQuery(t *testing.T, db *pgtest.DB, heading string) []string {
-	t.Helper()
-	page, err := os.ReadFile("../../../docs/earlier-releases.md")
-	require.NoError(t, err)
-	query := regexp.MustCompile("(?s)## " + heading + ".*?```sql(.*?)```").FindSubmatch(page)[1]
-	output, err := psql(t, db.URL, `\a \t`+string(query))
-	require.NoError(t, err, output)
-	return strings.FieldsFunc(output, func(c rune) bool { return c == '\n' })
-}
-
-func TestRepairOfAnInstallInASavepoint(t *testing.T) {
-	t.Parallel()
-	db := pgtest.Empty(t)
-	conn := db.Conn(t)
-	const defaults = "ALTER DEFAULT PRIVILEGES GRANT EXECUTE ON ROUTINES TO pg_monitor;"
-	install(t, db.URL, placements["in a savepoint"](defaults, readReleasedScript(t, upgrade.Releases[5])))
-	require.True(t, mayCall(t, conn, "payonce_app", "operator_forget"))
-	install(t, db.URL, current(t))
-	require.False(t, mayCall(t, conn, "payonce_app", "operator_forget"))
-	require.Empty(t, listErrors(t, conn, "payonce_app"))
-	require.Equal(t, []string{"pg_monitor"}, runRepairQuery(t, db, "An install"))
-	exec1(t, conn, "REVOKE ALL ON ALL ROUTINES IN SCHEMA guard FROM pg_monitor")
-	require.Empty(t, runRepairQuery(t, db, "An install"))
-}
-
-func TestRepairOfADamagedPaymentsSchema(t *testing.T) {
-	t.Parallel()
-	db := pgtest.Empty(t)
-	released := readReleasedScript(t, upgrade.Releases[5]) // 0.6.0
-	install(t, db.URL, earlierMigration+placements[withMigrations](laterMigration, released)+current(t))
-	require.ElementsMatch(t, []string{
-		"overwritten|payments.total()", "no grants|payments.total()", "no grants|payments.touch()",
-		"no grants|payments", "no grants|payments.orders", "no grants|payments.refunds", "no grants|payments.state",
-	}, runRepairQuery(t, db, "Your own"))
-	install(t, db.URL, `
-		CREATE OR REPLACE FUNCTION payments.total() RETURNS int LANGUAGE sql AS 'SELECT 7';
-		GRANT EXECUTE ON ALL ROUTINES IN SCHEMA payments TO PUBLIC; GRANT USAGE ON TYPE payments.state TO PUBLIC;
-		GRANT USAGE ON SCHEMA payments TO pg_monitor; GRANT ALL ON ALL TABLES IN SCHEMA payments TO pg_monitor;`)
-	require.Empty(t, runRepairQuery(t, db, "Your own"))
 }

@@ -84,8 +84,7 @@ func (t describer) sumAccepted(chargeID string) (sum int64) {
 	return sum
 }
 
-// formatNext formats the next step, after what is owed of extra payments. That is no step of decide_next_step, because
-// the previous release prints nothing for a step that it does not know.
+// formatNext formats the next step, after what is owed of extra payments.
 func (t describer) formatNext(todo i18n.Text, facts i18n.Facts) string {
 	text := t.Format(todo, facts)
 	space := i18n.Text{" ", ""}[t.Language]

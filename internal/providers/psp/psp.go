@@ -88,7 +88,7 @@ type Trade struct {
 	Money  money.Money
 	// Method is the payment method, as in ChargeRequest.
 	Method string
-	// Direct is the result of DebitsDirectly for the request. It is false for charges of older versions.
+	// Direct is the result of DebitsDirectly for the request. It is false for a legacy charge.
 	Direct bool
 	// TradeNo is the provider's transaction ID, if it is known.
 	TradeNo string

@@ -18,7 +18,7 @@ import (
 const (
 	metaOrder   = "order_id"
 	metaCharge  = "charge_id"
-	metaAttempt = "attempt" // schema version 3 sent this instead of a charge ID
+	metaAttempt = "attempt" // an intent with a legacy reference has this instead of a charge ID
 	metaRefund  = "refund_id"
 	metaReason  = "reason"
 	// These metadata keys record how payonce confirms an intent.
@@ -52,8 +52,7 @@ func key(number string, generation int, step string) *string {
 	return sdk.String("payonce/" + number + "-" + step)
 }
 
-// isLegacyReference reports whether a reference has the form ORDER/ATTEMPT. An older payonce (schema version 3)
-// identified its charges in that form.
+// isLegacyReference reports whether a reference has the form ORDER/ATTEMPT, as the oldest stored charges have.
 func isLegacyReference(number string) bool { return strings.Contains(number, "/") }
 
 // metadata returns the metadata that links an intent to its charge.
@@ -118,8 +117,8 @@ func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (
 		if err != nil {
 			return found{}, err
 		}
-		// A charge from schema version 3 can have several intents: that version cancelled an unconfirmed intent and
-		// created another under the next idempotency key. So skip the cancelled intent and try the next key.
+		// A charge with a legacy reference can have several intents: an unconfirmed one was cancelled, and another
+		// created under the next idempotency key. So skip the cancelled intent and try the next key.
 		if isLegacyReference(trade.Number) && intent.Status == sdk.PaymentIntentStatusCanceled && !attempted(intent) {
 			continue
 		}

@@ -173,7 +173,7 @@ func eventTime(event sdk.Event) time.Time {
 //
 // The status "canceled" is final, so it closes the charge without a query. Two kinds of cancelled intent still need
 // the query:
-//   - The charge is from schema version 3, and so may have continued with another intent.
+//   - The charge has a legacy reference, and so may have continued with another intent.
 //   - An off-session payment was declined. The event lacks the decline's code and advice.
 func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var intent sdk.PaymentIntent

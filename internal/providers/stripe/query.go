@@ -84,8 +84,8 @@ func creationRange(trade psp.Trade) *sdk.RangeQueryParams {
 	return created
 }
 
-// belongsTo reports whether an intent's metadata names the charge. An intent from schema version 3 has no charge ID in
-// its metadata, so only its order ID is compared. In that version, several attempts of an order could share an intent.
+// belongsTo reports whether an intent's metadata names the charge. With a legacy reference, it has no charge ID in
+// its metadata, so only its order ID is compared. Several such attempts of an order can share an intent.
 func belongsTo(trade psp.Trade, intent *sdk.PaymentIntent) bool {
 	if trade.Mark.OrderID == "" && !isLegacyReference(trade.Number) { // a look-up by Stripe's ID; the caller checks the metadata
 		return true

@@ -19,8 +19,7 @@ type Reading struct {
 	Name   string
 	SQL    string
 	Gauges []Gauge
-	// Optional means that the gauges are left out, without a failure, if the role may not run the query, or a
-	// function that it calls does not exist.
+	// Optional means that the gauges are left out, without a failure, if the role may not run the query.
 	Optional bool
 }
 
@@ -190,7 +189,7 @@ func (c *cached) ask() ([]float64, error) {
 		targets[i] = &columns[i]
 	}
 	err := c.pool.QueryRow(ctx, c.reading.SQL).Scan(targets...)
-	if c.reading.Optional && (postgres.IsDenied(err) || postgres.IsUndefinedFunction(err)) {
+	if c.reading.Optional && postgres.IsDenied(err) {
 		return nil, nil
 	}
 	if err != nil {

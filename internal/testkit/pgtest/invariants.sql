@@ -37,8 +37,8 @@ DECLARE
     v_state payments.order_state;
 BEGIN
     FOR v_order IN SELECT * FROM payments.orders AS o WHERE o.uneventful AND o.status = 'paid' LOOP
-        v_state := payments.build_order_state(v_order);
+        v_state := payments.derive_order_state(v_order);
         v_order.withheld := true; -- Only is_plainly_paid reads it.
-        ASSERT v_state::text = payments.build_order_state(v_order)::text, v_order.order_id || ' is not plainly paid';
+        ASSERT v_state::text = payments.derive_order_state(v_order)::text, v_order.order_id || ' is not plainly paid';
     END LOOP;
 END;

@@ -23,8 +23,7 @@ BEGIN
                    'resolve_key']),
                ('reconciler', ARRAY['next_doubt', 'settle_doubt'], ARRAY['lock_doubt', 'settle_doubt_with_remark'])
            ) AS a (kind, entries, others)
-      JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others)
-     WHERE p.prosecdef OR p.prokind = 'p'; -- This leaves out the stubs of retired functions.
+      JOIN pg_proc AS p ON p.pronamespace = 'guard'::regnamespace AND p.proname = ANY (a.entries || a.others);
 END;
 $function$;
 

@@ -15,6 +15,7 @@
 --   counts_as_repaid  sum_repayments counts the case's amount, which only a statement shows.
 --   holds_refusal     The case leaves open whether the buyer has the money, so a refused order is not refunded
 --                     automatically (decide_refusal).
+--   may_owe           While the case is open, the buyer may be owed money that the movements do not show.
 --   unproven          The buyer may have made the payment for this order, but nothing proves it. During a recovery
 --                     window, the open case can block a direct debit for the order (may_repeat_lost_debit).
 --   awaits_charge     The case is resolved once its payment is stored as a succeeded charge.
@@ -33,11 +34,11 @@ BEGIN
             -- A second payment arrived for a paid order.
             ('second_payment', '{extra, refundable_extra, second, ends_with_refund}'),
             -- A payment's amount differs from its order's, so the payment was not applied.
-            ('amount_mismatch', '{holds_charge}'),
+            ('amount_mismatch', '{holds_charge, may_owe}'),
             -- A payment names an order that does not exist here.
             ('unknown_order', '{awaits_charge}'),
             -- A payment names a known order, but none of its charges.
-            ('unknown_charge', '{awaits_charge}'),
+            ('unknown_charge', '{awaits_charge, may_owe}'),
             -- The provider's payment time is earlier than the charge's creation. The payment probably belongs to
             -- another system, so it was not applied.
             ('earlier_payment', '{holds_charge, unproven}'),
@@ -50,13 +51,13 @@ BEGIN
             -- A provider has not reported a refund's status for a day, or has kept the refund pending for a week.
             ('refund_stuck', '{stuck}'),
             -- The buyer did not get a refund that had been promised.
-            ('refund_failed', '{ends_with_refund, holds_refusal, defers_hold}'),
+            ('refund_failed', '{ends_with_refund, holds_refusal, defers_hold, may_owe}'),
             -- The shop has refused a paid order, but payonce must not refund it by itself.
             ('refusal_blocked', '{offers_refund, ends_with_refund, holds_refusal}'),
             -- An order has money left, but payonce will neither offer it for delivery nor refund it (review_hold).
             ('order_held', '{}'),
             -- A refund cannot reach the buyer, so its money waits at the provider for another destination.
-            ('refund_undelivered', '{}'),
+            ('refund_undelivered', '{may_owe}'),
             -- The buyer may have been repaid twice. Either one refund succeeded twice, or a refund succeeded after
             -- another repayment had replaced it, or refunds and lost disputes together exceed the payment.
             ('refunded_twice', '{}'),
@@ -75,17 +76,17 @@ BEGIN
 
             -- Discrepancies with a provider's statement:
             -- The statement has a payment that the database lacks.
-            ('unknown_payment', '{}'),
+            ('unknown_payment', '{may_owe}'),
             -- The database has a payment that no statement lists.
             ('missing_payment', '{}'),
             -- The statement has a second payment for a paid order.
-            ('paid_twice', '{second}'),
+            ('paid_twice', '{second, may_owe}'),
             -- The statement and the database have different amounts.
             ('other_amount', '{}'),
             -- The statement has a refund that the database lacks.
             ('unknown_refund', '{counts_as_repaid}'),
             -- The database has a refund that no statement lists.
-            ('missing_refund', '{}'),
+            ('missing_refund', '{may_owe}'),
             -- The statement has a chargeback.
             ('disputed', '{counts_as_repaid}'),
             -- The statement reverses a payment that succeeded here.

@@ -29,7 +29,7 @@ BEGIN
         RETURN payments.reject_request(p_request => p_request, p_outcome => 'out_of_stock', p_attempt => NULL);
     END IF;
 
-    -- Do not count a charge whose reference release 0.8.0 gave to another. That would leave a gap for recovery.
+    -- Do not count a charge whose reference was given to another. That would leave a gap for recovery.
     SELECT 1 + count(*)::int,
            1 + (count(*) FILTER (WHERE m.provider = p_request.provider AND m.account = p_request.account AND m.origin <> 'external'
                                        AND (m.unused AND m.number = m.movement_id) IS NOT TRUE))::int

@@ -49,7 +49,7 @@ BEGIN
     IF v_order.paid_charge_id IS NOT NULL THEN
         SELECT * INTO STRICT v_paid FROM payments.movements AS m WHERE m.merchant = p_charge.merchant AND m.movement_id = v_order.paid_charge_id;
         -- The order is already paid, so this payment is normally an extra one (an excess). The exception is old data:
-        -- in schema version 3, two charge rows could describe the same payment at the provider. If p_charge and v_paid
+        -- two charge rows without a number can describe the same payment at the provider. If p_charge and v_paid
         -- are such a pair, the buyer paid only once, so there is nothing to refund.
         IF v_paid.provider <> p_charge.provider OR v_paid.number IS NOT NULL OR p_charge.number IS NOT NULL
             OR NOT coalesce(nullif(p_charge.trade_no, '') = nullif(v_paid.trade_no, ''), p_charge.attempt = v_paid.attempt)

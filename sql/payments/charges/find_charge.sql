@@ -33,7 +33,7 @@ BEGIN
 
     -- Search by order, because two kinds of charge have no reference in their row:
     --   - A second payment on the same payment page.
-    --   - A charge from schema version 3. The reference that it sent to the provider was the order ID. For Stripe, a
+    --   - A legacy charge without a number. The reference that it sent to the provider was the order ID. For Stripe, a
     --     slash and the attempt number were appended, as in order-1/2.
     v_order_id := coalesce(v_charge.order_id, CASE WHEN p_evidence.provider = 'stripe'
                                                    THEN substring(p_evidence.number FROM '^(.*)/[0-9]+$') ELSE p_evidence.number END);

@@ -1,5 +1,5 @@
--- Applies the rule of version 0.8.0 to the refund_failed cases that a release up to that one opened. Those releases
--- did not record whether the whole payment was going back, so it is estimated from the rows' times. The estimate also
+-- Decides whether a refund_failed case holds its order, if the case's stops_delivery is null. Such a case does not
+-- record whether the whole payment was going back, so it is estimated from the rows' times. The estimate also
 -- counts disputes that were open. review_earlier_order records the result, after which nothing calls this function.
 CREATE OR REPLACE FUNCTION payments.has_earlier_hold(p_charge payments.movements)
 RETURNS boolean
@@ -26,4 +26,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.has_earlier_hold(payments.movements) IS
-'Internal: whether version 0.8.0 would withhold this payment''s order as refund_failed.';
+'Internal: whether a case without stops_delivery withholds this payment''s order as refund_failed.';

@@ -1,4 +1,4 @@
--- Makes is_plainly_paid examine an order from now on. Whatever stores a refund or dispute must call this function or
+-- Makes is_plainly_paid reject an order from now on. Whatever stores a refund or dispute must call this function or
 -- review_delivery in the same transaction.
 CREATE OR REPLACE FUNCTION payments.mark_eventful(p_merchant text, p_order_id text)
 RETURNS void

@@ -29,7 +29,8 @@ BEGIN
     DELETE FROM payments.refusals;
     UPDATE payments.cases AS c SET resolved_at = v_now, resolved_by = 'detach-copy', reason = 'belongs to the original database' WHERE c.resolved_at IS NULL;
     UPDATE payments.orders AS o
-       SET due_at = NULL, cancelled_at = coalesce(o.cancelled_at, v_now), fast_path = false, lane = '?'
+       SET due_at = NULL, cancelled_at = coalesce(o.cancelled_at, v_now), fast_path = false,
+           lane = regexp_replace(o.lane, '^[a-z_]+', o.status) -- None of its charges stays due.
      WHERE o.status IN ('pending', 'processing');
     UPDATE payments.movements AS m SET account = v_frozen || m.account, due_at = NULL, rechecks = 0 WHERE NOT starts_with(m.account, '(copy of ');
     GET DIAGNOSTICS attempts = ROW_COUNT;

@@ -41,7 +41,7 @@ BEGIN
     END IF;
     evidence := payments.weigh_evidence(p_attempt => attempt, p_evidence => p_evidence, p_now => p_now);
     ignored := CASE
-        -- Release 0.8.0 gave this charge's reference to another, so a late report under it is about the other one.
+        -- This charge's reference was given to another, so a late report under it is about the other one.
         WHEN p_attempt.unused AND p_attempt.number = p_attempt.movement_id THEN true
         -- Ignore a "not found" or an unknown result unless the caller holds the attempt's lease. It proves nothing,
         -- because the lease holder may be just about to send the request.
@@ -102,8 +102,7 @@ BEGIN
     IF attempt.kind = 'charge' AND attempt.status IN ('failed', 'in_doubt') AND (v_moved OR v_is_holder) THEN
         attempt.unused := attempt.status = 'failed' AND evidence.unused IS TRUE;
     END IF;
-    -- Only servers of release 0.8.0 report a reference as both spent and unused. They expect to reopen its charge.
-    attempt.spent := attempt.spent OR evidence.spent IS TRUE AND (attempt.unused AND evidence.unused) IS NOT TRUE;
+    attempt.spent := attempt.spent OR evidence.spent IS TRUE;
 
     -- A webhook can resolve the attempt before the client's response is stored. Leave due_at as it is in that case
     -- (reschedule is false), so that the reconciler still visits the attempt. If the request's server has died, the

@@ -18,8 +18,8 @@ BEGIN
         AND p_evidence.result IN ('pending', 'succeeded')
     THEN
         -- This refund is stored as 'returned', which means that the provider accepted it and later reversed it. But
-        -- the provider reports it as pending or succeeded. The stored state may be wrong: before schema version 9,
-        -- payonce could record the failure of an earlier try on the current try. list_transitions has no way out of
+        -- the provider reports it as pending or succeeded. The stored state may be wrong: a legacy row can
+        -- hold the failure of an earlier try instead of its own. list_transitions has no way out of
         -- 'returned', so use the transitions from 'refused' instead.
         v_state := 'refused';
     END IF;

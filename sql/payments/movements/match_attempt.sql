@@ -57,7 +57,7 @@ BEGIN
         v_match.outcome := CASE
             WHEN v_refund.movement_id IS NULL THEN 'unknown_refund'
             -- A report with our reference but a different provider ID is about a different refund. There is an
-            -- exception for a row stored before schema version 9 (legacy): unless it has succeeded, it may still hold
+            -- exception for a legacy row: unless it has succeeded, it may still hold
             -- the provider ID of an earlier try.
             WHEN v_refund.trade_no <> p_evidence.refund_trade_no AND v_refund.number = p_evidence.refund_number
                 AND v_refund.trade_no IS DISTINCT FROM v_charge.trade_no

@@ -29,7 +29,7 @@
 --    old key works too.
 --   - The payment must have enough money left, and must have no open or lost dispute (start_refund). The refund also
 --     cannot start while it must wait for another refund of that payment (awaits_other_refund).
---   - The provider is queried first if the failure is uncertain: the row is from before schema version 9 (legacy), or
+--   - The provider is queried first if the failure is uncertain: the row is a legacy one, or
 --     the refund failed only because its in-flight window ended.
 --   - If commits were lost, the provider's list of refunds is read first.
 --   - add_refund reuses the reference after an 'unsent' or 'refused' failure, if the provider still accepts that

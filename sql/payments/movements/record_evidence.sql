@@ -18,16 +18,18 @@ SET enable_seqscan = off
 SET lock_timeout = '2s'
 AS $function$
 DECLARE
-    v_row payments.movements;
+    v_row      payments.movements;
+    v_evidence payments.evidence;
 BEGIN
     PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     IF p_evidence IS NULL THEN
         SELECT * INTO STRICT v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
     ELSIF p_evidence ->> 'result' IN ('succeeded', 'pending', 'declined', 'closed', 'returned', 'not_applied', 'unknown') THEN
+        v_evidence := jsonb_populate_record(NULL::payments.evidence, '{"source": "response"}' || p_evidence);
         v_row := payments.apply_evidence(
             p_merchant => p_merchant, p_movement_id => p_movement_id, p_fence => p_fence, p_auto_refund => p_auto_refund,
-            p_evidence => jsonb_populate_record(NULL::payments.evidence, '{"source": "response"}' || p_evidence));
-        IF p_evidence ? 'final' AND v_row.failure_code = p_evidence ->> 'code' THEN
+            p_evidence => v_evidence);
+        IF v_evidence.final AND v_row.failure_code = v_evidence.code THEN
             PERFORM payments.review_final_rejection(p_merchant => p_merchant, p_movement_id => p_movement_id);
         END IF;
     ELSE
@@ -39,5 +41,4 @@ $function$;
 
 COMMENT ON FUNCTION payments.record_evidence(text, text, text, jsonb, bigint, boolean) IS
 'Applies p_evidence (fields of payments.evidence) and returns the attempt as it then is, in movement. p_fence: the attempt''s fence, for
-a caller that got it from claim_due_movement. p_auto_refund as in finish_attempt.
-p_evidence may also have the key "final", if no retry can overcome the rejection of a refund.';
+a caller that got it from claim_due_movement. p_auto_refund as in finish_attempt.';

@@ -28,8 +28,7 @@ BEGIN
     IF v_row.status = 'processing' THEN
         v_row.earlier_sent_at := CASE
             WHEN p_attempt.request_state = 'in_flight' THEN p_attempt.sent_at
-            -- Before schema version 9, payonce recorded a failure on any error code, without proof. The request of
-            -- such a legacy row may therefore still be in flight.
+            -- A legacy row records a failure without proof, so its request may still be in flight.
             WHEN p_attempt.origin = 'legacy' AND p_attempt.failure_kind IS DISTINCT FROM 'refused' THEN p_attempt.updated_at END;
         v_row.sent_at := v_now;
         v_row.request_state := 'in_flight';

@@ -27,6 +27,9 @@ SET enable_seqscan = off
 SET lock_timeout = '250ms'
 AS $function$
 DECLARE
+    -- Clients send the end of the year 9999 to mean "never". This time has a four-digit year in every time zone.
+    c_last  CONSTANT timestamptz := '9999-12-31 00:00+00';
+    v_until timestamptz := CASE WHEN p_expires_at > c_last THEN c_last ELSE p_expires_at END;
     v_scope text := coalesce(p_scope, p_merchant);
     v_claim guard.result;
     v_now   timestamptz;
@@ -46,7 +49,7 @@ BEGIN
     v_now := clock_timestamp();
     INSERT INTO payments.orders (order_id, merchant, amount, currency, status, expires_at, explicit_expiry, due_at,
                                  created_at, updated_at, listed, metadata, lane, uneventful)
-    VALUES (p_order_id, p_merchant, p_amount, p_currency, 'pending', p_expires_at, p_expires_at IS NOT NULL, p_expires_at, v_now, v_now,
+    VALUES (p_order_id, p_merchant, p_amount, p_currency, 'pending', v_until, v_until IS NOT NULL, v_until, v_now, v_now,
             p_listed, p_metadata, 'pending', true)
     ON CONFLICT DO NOTHING;
     IF NOT FOUND THEN

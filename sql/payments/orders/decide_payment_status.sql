@@ -15,10 +15,7 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    -- While such a case is open, the buyer may be owed money that the movements do not show. This is no trait of
-    -- list_case_kinds, because a rollback to 0.10.0 replaces that function and keeps this one.
-    c_owing  CONSTANT text[] := ARRAY['refund_failed', 'refund_undelivered', 'missing_refund', 'amount_mismatch',
-                                      'unknown_charge', 'unknown_payment', 'paid_twice'];
+    c_owing  CONSTANT text[] := payments.list_case_kinds(p_trait => 'may_owe');
     v_cases  record;
     v_charge payments.movements;
     v_sums   record;

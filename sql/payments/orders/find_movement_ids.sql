@@ -17,7 +17,7 @@ DECLARE
     v_traded   text[];
 BEGIN
     -- Charges and other movements have separate partial indexes on number, so each needs its own query. The third
-    -- query finds a charge that was stored under schema version 3. Such a charge has no number, and used its order ID
+    -- query finds a legacy charge that has no number. Such a charge used its order ID
     -- as its reference. The second query asks for an order that only movements_back has. Otherwise, the planner could
     -- scan all of movements_apart.
     v_numbered := ARRAY(

@@ -1,21 +1,31 @@
--- Returns an order in its present state. Another merchant's order is not found.
+-- Returns an order in its present state, with its payment_status. Another merchant's order is not found. The function
+-- is STABLE, so that it reads the order and its charges in one snapshot.
 CREATE OR REPLACE FUNCTION payments.get_order(p_merchant text, p_order_id text)
 RETURNS SETOF payments.order_state
 LANGUAGE plpgsql
-VOLATILE
+STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
     v_order payments.orders;
+    v_state payments.order_state;
 BEGIN
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.order_id = p_order_id AND o.merchant = p_merchant;
-    IF FOUND THEN
-        RETURN NEXT payments.build_order_state(p_order => v_order);
+    IF NOT FOUND THEN
+        RETURN;
     END IF;
-    IF current_setting('synchronous_standby_names') <> '' AND v_order.status NOT IN ('pending', 'processing') THEN -- Waits for the standby, as guard.claim does.
-        PERFORM pg_logical_emit_message(true, 'payonce', '');
+    v_state := payments.derive_order_state(p_order => v_order);
+    v_state.payment_status := 'paid';
+    IF NOT v_state.deliverable THEN
+        v_state.payment_status := payments.decide_payment_status(p_order => v_order);
+    END IF;
+    RETURN NEXT v_state;
+    IF current_setting('synchronous_standby_names') <> '' AND (v_order.status NOT IN ('pending', 'processing')
+        OR v_state.payment_status IN ('refunding', 'refunded', 'resolved'))
+    THEN
+        PERFORM pg_logical_emit_message(true, 'payonce', ''); -- Waits for the standby, as guard.claim does.
     END IF;
 END;
 $function$;

@@ -74,24 +74,19 @@ BEGIN
         SELECT o.lane INTO v_lane
           FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.lane > v_lane ORDER BY o.lane LIMIT 1;
         EXIT WHEN NOT FOUND;
-        CONTINUE WHEN v_lane NOT LIKE '?%'
-            AND NOT string_to_array(v_lane, ' ') @> array_remove(ARRAY[p_status, p_provider], NULL);
+        CONTINUE WHEN NOT string_to_array(v_lane, ' ') @> array_remove(ARRAY[p_status, p_provider], NULL);
         v_found := v_found || ARRAY(
             SELECT to_jsonb(o.*) FROM payments.orders AS o
              WHERE o.merchant = p_merchant AND o.lane = v_lane
                AND o.created_at BETWEEN v_from AND v_before AND (o.created_at < v_before OR o.order_id < p_before_id)
                AND (p_status IS NULL OR o.status = p_status)
-               AND (p_provider IS NULL OR o.lane NOT LIKE '?%' OR EXISTS (
-                   SELECT 1 FROM payments.movements AS m
-                    WHERE m.merchant = p_merchant AND m.order_id = o.order_id
-                      AND (m.kind = 'charge' AND m.provider = p_provider) IS TRUE OFFSET 0))
              ORDER BY o.created_at DESC FETCH FIRST p_limit ROWS WITH TIES);
     END LOOP;
     FOR v_order IN
         SELECT * FROM jsonb_populate_recordset(NULL::payments.orders, to_jsonb(v_found)) AS f
          ORDER BY f.created_at DESC, f.order_id DESC LIMIT p_limit
     LOOP
-        RETURN NEXT payments.build_order_state(p_order => v_order);
+        RETURN NEXT payments.derive_order_state(p_order => v_order);
     END LOOP;
     -- Waits for the standby, as guard.claim does.
     PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> '';

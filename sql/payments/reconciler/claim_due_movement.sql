@@ -104,7 +104,7 @@ BEGIN
         END IF;
     ELSIF v_task.task <> 'skip' THEN
         IF v_row.kind = 'charge' AND v_row.status = 'pending' THEN
-            -- An order of schema version 3 has no expiry. Give it one, or its charge would never be closed.
+            -- A legacy order may have no expiry. Give it one, or its charge would never be closed.
             IF v_order.expires_at IS NULL AND p_checkout IS NOT NULL AND v_order.open_charge_id = p_movement_id THEN
                 v_order.expires_at := v_row.created_at + p_checkout;
                 UPDATE payments.orders AS o SET expires_at = v_order.expires_at WHERE o.merchant = p_merchant AND o.order_id = p_order_id;

@@ -18,7 +18,6 @@ CREATE OR REPLACE FUNCTION payments.start_refund(
     p_lease        interval DEFAULT '60 seconds',
     p_ttl          interval DEFAULT '24 hours',
     p_again        boolean DEFAULT false,
-    p_checked      text DEFAULT NULL,
     p_reason       text DEFAULT NULL,
     p_gaps         jsonb DEFAULT NULL,
     p_listed       text DEFAULT NULL,
@@ -35,10 +34,6 @@ SET lock_timeout = '250ms'
 AS $function$
 DECLARE
     c_patience  CONSTANT interval := interval '5 seconds';
-    -- A server of version 0.4.0 passes p_checked instead of p_listed and p_queried. If it sets p_checked, it considers
-    -- its check of the provider's refunds complete, so do not ask it to list them.
-    c_listed    CONSTANT text := coalesce(p_listed, CASE WHEN p_checked IS NOT NULL THEN 'no_list' END);
-    c_queried   CONSTANT text := coalesce(p_queried, p_checked);
     v_claim     guard.result;
     v_order     payments.orders;
     v_charge    payments.movements;
@@ -128,7 +123,7 @@ BEGIN
                               OR payments.awaits_other_refund(p_charge => v_charge, p_amount => p_amount))
     THEN
         v_outcome := 'refund_in_progress';
-    ELSIF v_loss.ask_first AND (c_listed IS NULL OR c_listed = 'applied' AND v_in_flight > interval '0') THEN
+    ELSIF v_loss.ask_first AND (p_listed IS NULL OR p_listed = 'applied' AND v_in_flight > interval '0') THEN
         -- The payment may have refunds whose records were lost, so have the caller read the provider's list of
         -- refunds. Querying only the next reference is not enough. Suppose that attempt 2 was declined, attempt 3
         -- succeeded, and both records were lost. A query for attempt 2 may find nothing, and would miss attempt 3.
@@ -136,9 +131,9 @@ BEGIN
         v_result.retry_after_ms := ceil(extract(epoch FROM v_in_flight) * 1000)::int;
         RETURN v_result;
     ELSIF v_row.status = 'failed' AND (v_row.origin = 'legacy' OR v_row.request_state = 'in_flight')
-        AND v_row.movement_id IS DISTINCT FROM c_queried
+        AND v_row.movement_id IS DISTINCT FROM p_queried
     THEN
-        -- This failure is uncertain: the row is from before schema version 9 (legacy), or the refund failed only
+        -- This failure is uncertain: a legacy row records a failure without proof, or the refund failed only
         -- because its in-flight window ended. The provider may have applied the refund after all, so the caller must
         -- query the provider before the refund is sent again.
         v_outcome := 'query_first';
@@ -180,7 +175,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, text, bigint, jsonb, jsonb, interval, interval, boolean, text, text, jsonb,
+COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, text, bigint, jsonb, jsonb, interval, interval, boolean, text, jsonb,
                                           text, text, jsonb) IS
 'Claims the key and starts a refund of a paid order. Without p_refund_id, one is derived. Outcomes beside those of guard.claim:
   claimed                 as in start_charge. movement is the refund, charge its payment.

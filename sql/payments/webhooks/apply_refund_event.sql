@@ -62,7 +62,7 @@ BEGIN
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
-        -- Earlier versions of payonce reused a refund's row when they retried a failed refund, and replaced its
+        -- A refund without key_hash may have been retried in the same row, under a new
         -- reference. The first reference remains as the row's movement_id. An event with that reference is about the
         -- failed try, so ignore it.
         PERFORM 1 FROM payments.movements AS m

@@ -133,7 +133,7 @@ func (s *shop) listFilters(path string, filters openapi3.Parameters, samples map
 }
 
 // withoutStatus names the read of a paid order without its payment_status, which must add no buffer.
-const withoutStatus = "GET /v1/orders/{id} that is paid, by get_order"
+const withoutStatus = "GET /v1/orders/{id} that is paid, without its status"
 
 // listPaymentStatuses returns a read of a new order for each payment_status.
 func (s *shop) listPaymentStatuses() (calls []call) {
@@ -178,7 +178,9 @@ func (s *shop) listPaymentStatuses() (calls []call) {
 	}
 	return append(calls, call{withoutStatus, func() func() {
 		order := s.pay()
-		read := func() { s.exec("SELECT payments.get_order('shop', $1)", order) }
+		const derive = `SELECT payments.derive_order_state(o) FROM payments.orders AS o
+			WHERE o.merchant = 'shop' AND o.order_id = $1`
+		read := func() { s.exec(derive, order) }
 		read()
 		return read
 	}})

@@ -17,8 +17,8 @@ import (
 	"github.com/payonce/payonce/internal/rig/apiclient"
 )
 
-// Every page of a filtered list but the last is full, and together they have each match once. That also holds if some
-// orders are as an earlier release stored them, and if many were created in the same microsecond.
+// Every page of a filtered list but the last is full, and together they have each match once. That also holds if many
+// orders were created in the same microsecond.
 func TestFilteredPagesHaveEveryMatch(t *testing.T) {
 	t.Parallel()
 	s := openShop(t)
@@ -30,8 +30,7 @@ func TestFilteredPagesHaveEveryMatch(t *testing.T) {
 	}
 	s.charge("shop", "switched", code)
 	for _, change := range []string{
-		"SELECT", "UPDATE payments.orders SET lane = DEFAULT, uneventful = DEFAULT WHERE hashtext(order_id) % 2 = 0",
-		"UPDATE payments.orders SET created_at = date_trunc('day', created_at)",
+		"SELECT", "UPDATE payments.orders SET created_at = date_trunc('day', created_at)",
 	} {
 		s.exec(change)
 		for _, status := range []string{"", "pending", "processing", "paid", "partially_refunded", "refunded", "closed"} {

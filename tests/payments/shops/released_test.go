@@ -13,14 +13,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/database/localpg/freeport"
-	"github.com/payonce/payonce/internal/outbox"
-	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/rig/process"
-	"github.com/payonce/payonce/internal/testkit/clientapps"
-	"github.com/payonce/payonce/internal/testkit/tier"
+	"github.com/payonce/payonce/tests/upgrade"
 )
 
 // extractShops returns a folder with a release's examples/checkout, and the files of its tutorial.
@@ -107,21 +103,13 @@ func (releasedCheckout) look(b *buyer) apiclient.Response {
 	return b.browser.Get(b.t.Context(), b.path)
 }
 
-// The shops of 0.8.0 and later run unchanged against today's server. Each step runs with all four providers.
+// The shops of the last release run unchanged against today's server. Each step runs with all four providers.
 func TestReleasedShopsShipOnceOrRefund(t *testing.T) {
 	t.Parallel()
-	shops := map[string]program{
-		"0.8.0/tutorial":  releasedTutorial{commit: clientapps.PagesRelease},
-		"0.8.0/checkout":  releasedCheckout{commit: clientapps.PagesRelease},
-		"0.9.0/tutorial":  releasedTutorial{commit: clientapps.HeldRelease},
-		"0.9.0/checkout":  releasedCheckout{commit: clientapps.HeldRelease},
-		"0.10.0/tutorial": releasedTutorial{commit: clientapps.FailoverRelease},
-		"0.10.0/checkout": releasedCheckout{commit: clientapps.FailoverRelease},
-	}
-	for name, shop := range shops {
-		if !tier.Includes(strings.HasPrefix(name, "0.10.0")) {
-			continue
-		}
+	commit := upgrade.Releases[len(upgrade.Releases)-1].Commit
+	for name, shop := range map[string]program{
+		"tutorial": releasedTutorial{commit: commit}, "checkout": releasedCheckout{commit: commit},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, shop)
@@ -156,44 +144,4 @@ func TestReleasedShopsShipOnceOrRefund(t *testing.T) {
 			w.requireRepeatsChangeNothing()
 		})
 	}
-}
-
-// serveReceiver runs the tutorial's receiver.py on another port than the one that it names.
-const serveReceiver = `
-import http.server, os, runpy, sys
-os.chdir(sys.argv[1])
-serve = http.server.HTTPServer
-http.server.HTTPServer = lambda _, handler: serve(("127.0.0.1", int(sys.argv[2])), handler)
-runpy.run_path("receiver.py")`
-
-// The shop of 0.7.0 has no database, and reads each order's status. Its tutorial printed a receiver of webhooks.
-func TestReleasedShopWithoutDelivery(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, releasedCheckout{commit: clientapps.NotesRelease})
-	w.exec(w.shopDB, "CREATE TABLE public.products (price int, stock int)") // for newBuyer
-	libraries, err := installLibraries()
-	require.NoError(t, err)
-	listen, err := freeport.Address(t.Context())
-	require.NoError(t, err)
-	folder := extractShops(t, clientapps.NotesRelease)
-	_, port, _ := strings.Cut(listen, ":")
-	receiver := &process.Server{
-		Command: []string{filepath.Join(libraries, "../bin/python"), "-c", serveReceiver, folder, port},
-		Env:     w.shop.Env, Listen: listen, StartTimeout: patience, LogFile: folder + "/log",
-	}
-	require.NoError(t, receiver.Start(t.Context()))
-	t.Cleanup(receiver.Kill)
-	endpoint, err := outbox.NewReceiver(receiver.URL(), secret)
-	require.NoError(t, err)
-	w.payonce.Sender.SetEndpoints(outbox.Endpoints{"": endpoint})
-
-	for _, b := range w.offerToAll() {
-		require.Equal(t, b.offer, b.click(b.provider, "key"), "a second click gets the same offer")
-		require.Equal(t, "waiting", b.readState())
-		b.tryToPay(b.offer)
-		w.await("the page says paid", func() bool { return b.readState() == "paid" })
-	}
-	w.settle()
-	require.Len(t, w.simulator.Ledger(), len(providers.Names()))
-	require.Equal(t, len(providers.Names()), strings.Count(receiver.ReadLog(), "stored order_confirmation paid"))
 }

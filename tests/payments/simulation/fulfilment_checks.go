@@ -30,21 +30,21 @@ type observation struct {
 }
 
 const observationsSQL = `
-SELECT jsonb_build_object('order_id', o.order_id, 'deliverable', (payments.build_order_state(o)).deliverable, 'events', (
+SELECT jsonb_build_object('order_id', o.order_id, 'deliverable', (payments.derive_order_state(o)).deliverable, 'events', (
            SELECT count(*) FROM payments.outbox AS e
             WHERE e.order_id = o.order_id AND e.kind IN ('order_confirmation', 'order_deliverable')),
        'step', (payments.decide_next_step(o)).step,
        'tries', (SELECT r.tries FROM payments.refusals AS r WHERE r.order_id = o.order_id),
        'entries', (SELECT count(*) FROM payments.journal AS j
                     WHERE j.order_id = o.order_id AND j.event NOT IN ('case_refusal_blocked', 'case_refund_failed')),
-       'is_consistent', (payments.build_order_state(o)).deliverable = ((payments.decide_delivery(o)).reason IS NULL)
-           AND (o.lane LIKE '?%' OR (
+       'is_consistent', (payments.derive_order_state(o)).deliverable = ((payments.decide_delivery(o)).reason IS NULL)
+           AND (
                SELECT string_to_array(o.lane, ' ') <@ l.words AND string_to_array(o.lane, ' ') @> l.words
                       AND (o.status <> 'processing' OR l.is_due IS TRUE)
                  FROM (SELECT array_agg(m.provider) || replace(o.status, 'processing', 'paid'),
                               bool_or(m.due_at IS NOT NULL)
                          FROM payments.movements AS m
-                        WHERE m.order_id = o.order_id AND m.kind = 'charge') AS l (words, is_due))),
+                        WHERE m.order_id = o.order_id AND m.kind = 'charge') AS l (words, is_due)),
        'windows', (SELECT count(*) FROM payments.list_recoveries()))
   FROM payments.orders AS o ORDER BY o.order_id`
 

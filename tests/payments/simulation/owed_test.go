@@ -30,7 +30,7 @@ func TestBrokenRulesOfOwedMoneyAreFound(t *testing.T) {
 	}{
 		{"an extra payment is listed", "list_owed_orders", "m.origin = 'automatic'", "unlisted", 10},
 		{"a refused order is listed", "list_owed_orders", "r.owed IS NOT FALSE", "unlisted", 1},
-		{"a final decline ends the tries", "record_evidence", "p_evidence ? 'final'", "impossible_refund_retried", 8},
+		{"a final decline ends the tries", "record_evidence", "v_evidence.final", "impossible_refund_retried", 8},
 	} {
 		t.Run(m.rule, func(t *testing.T) {
 			restore := l.mutate(t, m.function, m.original, "false")

@@ -15,7 +15,7 @@ func TestFalsePaymentStatusesAreFound(t *testing.T) {
 		violation, function, original, broken string
 		seed                                  uint64
 	}{
-		{"paid", "read_order", "NOT v_state.deliverable", "v_order.paid_charge_id IS NULL", 1},
+		{"paid", "get_order", "NOT v_state.deliverable", "v_order.paid_charge_id IS NULL", 1},
 		{"refunded", "decide_payment_status", "v_sums.remainder = 0", "true", 6},
 		{"closed", "decide_payment_status", "BEGIN", "BEGIN RETURN 'closed';", 6},
 		{"resolved", "decide_payment_status", "ELSE 'refunded'", "ELSE 'resolved'", 1},

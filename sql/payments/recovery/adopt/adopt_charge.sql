@@ -28,16 +28,17 @@ BEGIN
     -- Recreate the order if it was lost. Skip this if the report has amounts in two currencies, because it does not
     -- say which currency was the order's.
     IF p_evidence.amount > 0 AND p_evidence.other_amount IS NULL THEN
-        INSERT INTO payments.orders (order_id, merchant, listed, adopted, amount, currency, status, created_at, updated_at)
-        VALUES (p_evidence.order_id, v_merchant, p_evidence.account <> '', true, p_evidence.amount, p_evidence.currency, 'pending', v_created_at, v_now)
+        INSERT INTO payments.orders (
+            order_id, merchant, listed, adopted, amount, currency, status, lane, created_at, updated_at)
+        VALUES (p_evidence.order_id, v_merchant, p_evidence.account <> '', true, p_evidence.amount, p_evidence.currency,
+                'pending', 'pending', v_created_at, v_now)
         ON CONFLICT DO NOTHING;
     END IF;
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = v_merchant AND o.order_id = p_evidence.order_id FOR NO KEY UPDATE;
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    UPDATE payments.orders AS o SET fast_path = false, lane = '?'
-     WHERE o.merchant = v_merchant AND o.order_id = v_order.order_id;
+    UPDATE payments.orders AS o SET fast_path = false WHERE o.merchant = v_merchant AND o.order_id = v_order.order_id;
     -- The charge's idempotency key was lost too, so store the placeholder '(adopted)'. Some digits of the charge ID
     -- are derived from the real key, so charge_known_order can still recognize a retry with that key.
     INSERT INTO payments.movements AS m (
@@ -51,6 +52,9 @@ BEGIN
     IF NOT FOUND THEN
         RETURN payments.find_charge(p_evidence => p_evidence);
     END IF;
+    UPDATE payments.orders AS o SET lane = o.lane || ' ' || v_charge.provider
+     WHERE o.merchant = v_merchant AND o.order_id = v_order.order_id
+       AND v_charge.provider <> ALL (string_to_array(o.lane, ' '));
     PERFORM payments.write_journal(p_attempt => v_charge, p_event => 'charge_adopted', p_detail => payments.describe_evidence(p_evidence => p_evidence));
     -- This charge was lost, and any failover since the charge began could be the cause. An operator may have declared
     -- that such a failover lost nothing (the verdict 'harmless'). Change those verdicts to 'adopted'.

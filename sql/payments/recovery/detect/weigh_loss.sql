@@ -16,8 +16,7 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     -- A refund request may have been sent just before its record was lost. c_wait is how long it may still take to
-    -- reach the provider. The server passes a value for each provider in p_waits. If it passes none, as servers of
-    -- version 0.4.0 do, the wait is 10 minutes.
+    -- reach the provider. The server passes a value for each provider in p_waits. Without one, it is 10 minutes.
     -- The setting payonce.test_lost_refund_wait is only for tests that run in real time. With a real provider, a
     -- shorter wait can cause a double refund.
     c_wait CONSTANT interval := coalesce(nullif(current_setting('payonce.test_lost_refund_wait', true), ''),

@@ -47,5 +47,5 @@ $function$;
 
 COMMENT ON FUNCTION payments.claim_list(timestamptz, text, text, boolean, text, interval, text, interval) IS
 'Claims an account''s event list. state: claimed, make the final reading from since and call report_list; claimed_early, the same, but the
-reading is not final; unread, another server has the list or it is not due; read, a released version has marked it as applied; finished;
+reading is not final; unread, another server has the list or it is not due; read, it is applied, but still claimed; finished;
 over, that is not the open window. On Citus, p_node selects the worker.';

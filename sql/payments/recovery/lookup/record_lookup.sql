@@ -34,8 +34,8 @@ BEGIN
     IF FOUND THEN
         RETURN false;
     END IF;
-    -- Earlier releases used up a reference for each refusal, without any limit. Their servers may still have run for a
-    -- while after the database was upgraded.
+    -- Until about references_kept_since, each rejected request used up a reference, without any limit. So the payment
+    -- may have a reference that the look-up did not reach.
     IF p_listed AND p_missed AND p_unchecked = '{}'
         AND v_window.since < (SELECT i.references_kept_since + interval '1 day' FROM payments.installation AS i WHERE i.only_row)
     THEN

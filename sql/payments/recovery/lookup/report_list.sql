@@ -62,8 +62,11 @@ BEGIN
         v_due_at := p_detected_at + p_wait;
         v_error := NULL;
     ELSE
-        PERFORM payments.record_list(p_detected_at => p_detected_at, p_list => v_name, p_node => p_node);
-        UPDATE payments.recovery_lists AS l SET is_read = true WHERE l.detected_at < p_detected_at AND l.account = p_account AND l.provider = p_provider;
+        -- The final reading is complete, so the account's debits and refunds no longer wait for it.
+        UPDATE payments.recoveries AS r SET listed = r.listed || v_name
+         WHERE r.detected_at = p_detected_at AND v_name <> ALL (r.listed);
+        UPDATE payments.recovery_lists AS l SET is_read = true
+         WHERE l.detected_at <= p_detected_at AND l.account = p_account AND l.provider = p_provider;
         v_error := NULL;
     END IF;
     UPDATE payments.recovery_lists AS l

@@ -3,7 +3,7 @@
 --
 -- If a migration changes payments.order_state, rename this function. A read that waited for the migration expects the
 -- old attributes. A missing function gives it a 503, which clients retry, while other attributes would give it a 500.
-CREATE OR REPLACE FUNCTION payments.build_order_state(p_order payments.orders)
+CREATE OR REPLACE FUNCTION payments.derive_order_state(p_order payments.orders)
 RETURNS payments.order_state
 LANGUAGE plpgsql
 STABLE
@@ -33,4 +33,4 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.build_order_state(payments.orders) IS 'Internal: an order as the API reads it.';
+COMMENT ON FUNCTION payments.derive_order_state(payments.orders) IS 'Internal: an order as the API reads it.';

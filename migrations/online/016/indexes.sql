@@ -1,1 +1,0 @@
-CREATE INDEX IF NOT EXISTS movements_external ON payments.movements (kind) WHERE origin = 'external';

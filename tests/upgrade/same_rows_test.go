@@ -1,0 +1,74 @@
+//go:build slow
+
+package upgrade
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/migrations"
+)
+
+var comparedTables = []string{
+	"guard.idempotency_keys", "payments.orders", "payments.order_items", "payments.movements", "payments.cases",
+	"payments.refusals", "payments.journal", "payments.outbox",
+}
+
+// listComparedColumns leaves out the columns that this release fills.
+const listComparedColumns = `SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute
+	WHERE attrelid = '%s'::regclass AND attnum > 0 AND NOT attisdropped AND attname NOT IN ('lane', 'uneventful')`
+
+// readRows returns sorted rows as JSON. It hides the times at which the test itself ran.
+func readRows(t *testing.T, conn *pgx.Conn, table, columns string, began time.Time) (rows []string) {
+	var hide func(any) any
+	hide = func(value any) any {
+		switch value := value.(type) {
+		case map[string]any:
+			for name, member := range value {
+				value[name] = hide(member)
+			}
+		case string:
+			if at, err := time.Parse(time.RFC3339, value); err == nil && at.After(began) && at.Before(time.Now()) {
+				return "now"
+			}
+		}
+		return value
+	}
+	for _, text := range queryStrings(t, conn, "SELECT to_jsonb(r)::text FROM (SELECT "+columns+" FROM "+table+") AS r") {
+		var row any
+		require.NoError(t, json.Unmarshal([]byte(text), &row))
+		encoded, err := json.Marshal(hide(row))
+		require.NoError(t, err)
+		rows = append(rows, string(encoded))
+	}
+	slices.Sort(rows)
+	return rows
+}
+
+// Each release's data is the same after this version's upgrade as after the last release's.
+func TestUpgradeStoresWhatTheLastReleaseStored(t *testing.T) {
+	forEachRelease(t, Releases, func(t *testing.T, release Release) {
+		began := time.Now()
+		before, after := pgtest.Empty(t), pgtest.Empty(t)
+		require.NoError(t, release.Restore(t.Context(), before.Conn(t)))
+		require.NoError(t, release.Restore(t.Context(), after.Conn(t)))
+		runCommand(t, before, releasedProgram(t, lastRelease), "migrate")
+		require.NoError(t, migrations.Apply(t.Context(), after.Conn(t)))
+		want, got, compared := before.Conn(t), after.Conn(t), 0
+		for _, table := range comparedTables {
+			columns := queryStrings(t, want, fmt.Sprintf(listComparedColumns, table))[0]
+			rows := readRows(t, want, table, columns, began)
+			require.Equal(t, rows, readRows(t, got, table, columns, began), table)
+			compared += len(rows)
+		}
+		require.Greater(t, compared, 100)
+		t.Logf("%d rows are equal", compared)
+	})
+}
