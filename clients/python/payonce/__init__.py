@@ -20,7 +20,8 @@ __all__ += ["Doubt", "Paid", "Reconciled", "Unknown", "Unpaid", "Verdict"]
 if TYPE_CHECKING or find_spec("starlette"):
     from ._asgi.endpoint import join
     from ._asgi.guard import Guard
+    from ._asgi.marker import StoreResponses
 
-    __all__ += ["join"]
+    __all__ += ["StoreResponses", "join"]
 else:
     from ._jobs.guard import Guard

@@ -4,14 +4,15 @@ import functools
 import inspect
 import re
 import sys
-import traceback
 import unittest
 from collections.abc import Callable
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._claims.own_keys import delete_own_keys, note_claim
 from ._core import switch
 from ._core.errors import log
+from ._core.private import is_importing
 from ._core.threads import run_apart
 
 if TYPE_CHECKING:
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 __all__ = ["StandIn", "reset", "reset_async", "stand_in"]
 
 _Test = TypeVar("_Test", bound=Callable[..., Any])
-_TEST_RUNNERS = ("_pytest", "unittest", "nose2", "behave")
+_TEST_RUNNERS = re.compile("pytest|py.test|unittest|runtests|nose2|behave")
 _TEST_NAME = re.compile(r"(?<![a-z])(?:py|unit)?test(?:s|ing|db)?(?![a-z])", re.IGNORECASE)
 _active: list["StandIn"] = []
 """The StandIn objects that have started and not stopped, oldest first. The last one is in effect. They may stop in any order."""
@@ -39,7 +40,7 @@ class StandIn:
         A test module may call this at import time, and production code may import that module by accident. So during an import that no
         test runner started, this only logs a warning, and the real guard stays on.
         """
-        if self._is_on and _is_imported_outside_tests():
+        if self._is_on and is_importing() and not _is_test_run():
             log.warning("the stand-in of payonce.testing stays off, because no test runner imported the module that starts it")
         else:
             self.__enter__()
@@ -95,15 +96,10 @@ class StandIn:
         return tests
 
 
-def _is_imported_outside_tests() -> bool:
-    """Reports whether a module is being imported, and no test runner started the import.
-
-    For example, an application may import all of its modules to discover routes or services, and so import its test modules too.
-    """
-    callers = {str(frame.f_globals.get("__name__")).partition(".")[0] for frame, _ in traceback.walk_stack(None)}
-    # In a worker process of Django's parallel runner, pickle imports the tests, so the call stack shows no test runner. Detect that case
-    # through sys.modules.
-    return "importlib" in callers and callers.isdisjoint(_TEST_RUNNERS) and "django.test.runner" not in sys.modules
+def _is_test_run() -> bool:
+    """Reports whether this process is a test runner. Importing pytest or Django loads neither of these modules."""
+    program = "/".join(Path(getattr(sys.modules["__main__"], "__file__", None) or "").parts[-2:])
+    return bool({"_pytest.helpconfig", "django.test.runner"} & sys.modules.keys() or _TEST_RUNNERS.search(program))
 
 
 def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:

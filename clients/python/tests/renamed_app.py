@@ -76,41 +76,12 @@ def use_fastapi() -> list[bool]:
     guard = payonce.Guard(engine, claim_timeout=120)
     guard.attach(app)
 
-    if SCENARIO == "fastapi-middleware":
-        return use_middleware(app, guard, engine)
-
     @app.post("/")
     @guard.route(scope=("acme", "shop"), transaction=Depends(get_db))
     def pay(tasks: BackgroundTasks, db: Session = Depends(get_db)) -> None:
         charge()
         db.execute(text("SELECT 1"))
         tasks.add_task(int)
-
-    responses = [TestClient(app).post("/", headers={"Idempotency-Key": KEY}) for _ in range(2)]
-    return ["Idempotency-Replayed" in response.raise_for_status().headers for response in responses]
-
-
-def use_middleware(app: Any, guard: Any, engine: Any) -> list[bool]:
-    from fastapi import Request
-    from fastapi.testclient import TestClient
-    from sqlalchemy import Column, Integer
-    from sqlalchemy.orm import Session, declarative_base
-
-    class Write(declarative_base()):
-        __tablename__ = "writes"
-        id = Column(Integer, primary_key=True)
-
-    @app.middleware("http")
-    async def commit(request: Request, call_next: Any) -> Any:
-        with Session(engine) as request.state.db, request.state.db.begin():
-            request.state.db.add(Write())
-            return await call_next(request)
-
-    @app.post("/")
-    @guard.route(scope="shop")
-    def pay(request: Request) -> None:
-        charge()
-        request.state.db.flush()
 
     responses = [TestClient(app).post("/", headers={"Idempotency-Key": KEY}) for _ in range(2)]
     return ["Idempotency-Replayed" in response.raise_for_status().headers for response in responses]

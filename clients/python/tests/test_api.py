@@ -3,8 +3,10 @@
 import asyncio
 import functools
 import uuid
+from collections.abc import Iterator
 from contextlib import suppress
 from contextvars import Context, ContextVar
+from threading import get_ident
 from typing import Any
 from unittest.mock import AsyncMock, patch
 
@@ -18,7 +20,8 @@ from payonce._postgres.statements import fetch
 from payonce.testing import stand_in
 from psycopg.rows import dict_row
 from psycopg_pool import ConnectionPool
-from sqlalchemy import create_engine
+from pydantic import BaseModel
+from sqlalchemy import create_engine, event
 from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from sqlalchemy.orm import Session, sessionmaker
@@ -29,7 +32,8 @@ from starlette.middleware.errors import ServerErrorMiddleware
 from starlette.requests import Request
 from starlette.responses import Response
 from starlette.routing import Route
-from support import URL, AppTest, read_example, with_driver
+from support import URL, AppTest, admin, read_example, with_driver
+from test_sessions import Write
 
 CLOSES_BEFORE_THE_RESPONSE = 106 <= int(fastapi.__version__.split(".")[1]) <= 117
 
@@ -375,6 +379,57 @@ class APITest(AppTest):
         self.assertRaisesRegex(TypeError, "synchronous", self.guard.route, scope="shop", classify=read_request_no)
         self.assertRaisesRegex(TypeError, "async def", self.guard.route(scope="shop", transaction=True), lambda: None)
         self.assertRaises(ValueError, payonce.sql, "a; b")
+
+    async def test_lifetimes_of_keys(self) -> None:
+        self.route(key=lambda request: self.key)(lambda: None)
+        await self.expect("201")
+        await self.guard.run("shop", self.key + "-run", None, AsyncMock(return_value=1))
+        await asyncio.to_thread(self.guard.run_sync, "shop", self.key + "-run_sync", None, lambda claim: 1)
+        with psycopg.connect(URL) as connection:
+            payonce.once_sync(connection, "shop", self.key + "-once_sync")
+            await payonce.once(connection, "shop", self.key + "-once")
+        query = """SELECT round(extract(epoch FROM expires_at - now()) / 86400) FROM guard.idempotency_keys
+                   WHERE starts_with(key, %s) ORDER BY length(key)"""
+        self.assertEqual([days for [days] in admin.execute(query, [self.key])], [1, 1095, 1095, 1095, 1095])
+
+    async def test_result_of_a_def_handler_is_read_outside_the_event_loop(self) -> None:
+        class Receipt(BaseModel):
+            key: str
+            if hasattr(BaseModel, "model_validate"):
+                model_config = {"from_attributes": True}
+            else:
+                Config = type("Config", (), {"orm_mode": True})
+
+        def get_db() -> Iterator[Session]:
+            with Session(engine) as db:
+                yield db
+
+        def order(db: Session = Depends(get_db)) -> Any:
+            db.add(row := Write(key=self.key))
+            db.commit()  # this expires the row
+            return row
+
+        engine, queries = create_engine(with_driver("psycopg2")), []
+        self.addCleanup(engine.dispose)
+        event.listen(engine, "before_cursor_execute", lambda *args: queries.append((args[2][:6], get_ident())))
+        for transaction in (False, Depends(get_db)):
+            self.start()
+            queries.clear()
+            self.app.post("/", response_model=Receipt)(self.guard.route(scope="shop", transaction=transaction)(order))
+            await self.expect("200", "200 replay", writes=1)
+            self.assertIn("SELECT", dict(queries))
+            self.assertNotIn(get_ident(), [thread for _, thread in queries])
+
+    async def test_async_decorator_awaits_a_def_handler(self) -> None:
+        guarded = self.guard.route(scope="shop")(lambda: get_ident())
+
+        @self.app.post("/")
+        @functools.wraps(guarded)
+        async def wrapper(**values: Any) -> bool:
+            return await guarded(**values) != get_ident()
+
+        await self.expect("200", "200 replay")
+        self.assertEqual(self.body, b"true")
 
     async def test_once_needs_a_transaction(self) -> None:
         conn = await asyncpg.connect(URL)

@@ -122,7 +122,9 @@ class PsycopgTest(AppTest):
         await self.expect("201")
 
     async def test_cancelling_a_claim_leaves_its_connection_to_the_retry(self) -> None:
-        self.route()(lambda: None)
+        @self.route()
+        async def pay() -> None: ...
+
         commit = Link.commit
         links: list[Link] = []
         cancellations: list[Any] = []

@@ -8,15 +8,16 @@ from contextvars import ContextVar
 from typing import Any
 
 import payonce
+import sqlalchemy
 from fastapi import BackgroundTasks, Depends, Request, Response
 from sqlalchemy import create_engine
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 from starlette.concurrency import run_in_threadpool
 from support import AppTest, count_writes, with_driver
-from test_outer_commits import DRIVERS
 from test_sessions import Write
 
+DRIVER = "psycopg2" if sqlalchemy.__version__.startswith("1.") else "psycopg"
 current_request: ContextVar[Request] = ContextVar("current_request")
 
 
@@ -51,7 +52,7 @@ async def write_note() -> dict[str, str]:
 class CycleTest(AppTest):
     async def asyncSetUp(self) -> None:
         await super().asyncSetUp()
-        engine, async_engine = create_engine(with_driver(DRIVERS[-1])), create_async_engine(with_driver("asyncpg"))
+        engine, async_engine = create_engine(with_driver(DRIVER)), create_async_engine(with_driver("asyncpg"))
         self.addCleanup(engine.dispose)
         self.addAsyncCleanup(async_engine.dispose)
         self.sessions, self.async_sessions = sessionmaker(engine), sessionmaker(async_engine, class_=AsyncSession)
@@ -127,7 +128,7 @@ class CycleTest(AppTest):
                 await self.expect_no_cycles()
 
     async def test_session_of_middleware(self) -> None:
-        """Without transaction=, the response is stored only when the middleware commits."""
+        """Without transaction=, the response is stored only after the middleware has committed."""
 
         def hold_session(app: Any) -> Any:
             async def serve(scope: Any, receive: Any, send: Any) -> None:

@@ -6,7 +6,6 @@ import subprocess
 import sys
 import unittest
 import uuid
-import warnings
 from collections.abc import Iterator
 from pathlib import Path
 from unittest.mock import patch
@@ -103,7 +102,7 @@ class OuterPoolTest(AppTest):
 
 
 class Pg8000Test(AppTest):
-    async def test_guard_takes_the_url_of_another_driver(self) -> None:
+    async def test_engine_with_another_driver_needs_a_url(self) -> None:
         engine = create_engine(make_url(with_driver("pg8000")).difference_update_query(["sslmode"]))
         self.addCleanup(engine.dispose)
         sessions = sessionmaker(engine)
@@ -112,30 +111,14 @@ class Pg8000Test(AppTest):
             with sessions() as session:
                 yield session
 
-        with self.assertLogs("payonce") as logs:
-            self.start(engine)
-            self.start(engine)
-        self.assertEqual(["pg8000 engine" in line and "TLS" in line for line in logs.output], [True])
+        self.assertRaisesRegex(payonce.SetupError, "pg8000 engine.*TLS.*give Guard a URL", payonce.Guard, engine)
         for transaction in (Depends(get_db), sessions.begin):
-            self.start(engine)
+            self.start()
 
             @self.route(transaction=transaction)
             def order(claim: payonce.Claim) -> None:
                 claim.tx.add(Write(key=self.key))
 
-            await self.expect("201", "201 replay", writes=1)
-
-    async def test_route_without_transaction_causes_no_warning(self) -> None:
-        engine = create_engine(make_url(with_driver("pg8000")).difference_update_query(["sslmode"]))
-        self.addCleanup(engine.dispose)
-
-        @self.route()
-        def order() -> None:
-            with Session(engine) as db, db.begin():
-                db.add(Write(key=self.key))
-
-        with warnings.catch_warnings():
-            warnings.simplefilter("error", UserWarning)
             await self.expect("201", "201 replay", writes=1)
 
 

@@ -76,8 +76,8 @@ class PageTest(AppTest):
         await self.notify_alipay("WAIT_BUYER_PAY")
         self.assertEqual(self.fetch("SELECT balance FROM accounts"), 0)
         await self.notify_alipay("TRADE_SUCCESS")
-        with Session(self.names["engine"]) as db, db.begin():  # a receiver with the default TTL took this payment
-            self.assertTrue(payonce.once_sync(db, "shop:webhook:alipay", "T2"))
+        with Session(self.names["engine"]) as db, db.begin():  # a receiver with a short TTL took this payment
+            self.assertTrue(payonce.once_sync(db, "shop:webhook:alipay", "T2", ttl=86400))
             self.names["credit_top_up"](db, "b", "T2")
         self.pass_days(400)
         self.assertEqual(await self.names["guard"].purge(), 1)

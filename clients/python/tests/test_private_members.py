@@ -29,8 +29,7 @@ NEEDED = [
 OPTIONAL = [
     ("django", "atomic_blocks", "django"), ("django", "_from_testcase", "django"),
     ("rest_framework.decorators", "func", "django-rest"), ("asyncpg.pool", "PoolConnectionProxy", "asyncpg-own"),
-    ("psycopg_pool", "_pool", "fastapi-pool"), ("sqlalchemy", "_flushing", "fastapi-middleware"),
-    *(("sqlalchemy", member, "fastapi-middleware") for member in ("_commit_impl", "_rollback_impl")),
+    ("psycopg_pool", "_pool", "fastapi-pool"),
     *(("psycopg.", member, "django") for member in ("_prepared", "_prepared_idx", "_names", "_counts")),
     ("psycopg.", "error_from_result", "django"),
 ]

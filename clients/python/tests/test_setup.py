@@ -33,7 +33,7 @@ class CheckTest(AppTest):
             self.route(transaction=has_transaction)(handle)
             with self.assertLogs("payonce", "ERROR") as logs:
                 await self.start_app()
-                self.assertFalse(self.guard._database.has_pools())
+                self.assertFalse(self.guard._database._pools)
                 await self.expect("500 internal_error")
             self.assertEqual([message in line for line in logs.output], [True, True], logs.output)
         with self.assertRaisesRegex(payonce.SetupError, message):

@@ -1,6 +1,5 @@
 """payonce.testing.stand_in in FastAPI and Starlette, on SQLite and with mocks."""
 
-import inspect
 import subprocess
 import sys
 import tempfile
@@ -19,6 +18,12 @@ from sqlalchemy.orm import Session, sessionmaker
 from sqlalchemy.pool import StaticPool
 from support import AppTest, read_example
 from test_sessions import Write
+
+# An application that imports all of its modules loads the test libraries too.
+IMPORT_ALL = """import contextlib, pkgutil, unittest
+with contextlib.suppress(ImportError):
+    import pytest
+list(pkgutil.walk_packages(["."]))"""
 
 
 class SQLiteCase(AppTest):
@@ -120,7 +125,7 @@ class LifetimeTest(unittest.IsolatedAsyncioTestCase):
             Path(folder, "tests/__init__.py").write_text(read_example(".start()") + "print(payonce._core.switch.is_on)\n")
             Path(folder, "tests/test_one.py").write_text("import unittest\nclass Test(unittest.TestCase):\n    def test(self): ...\n")
             for arguments, is_on, logged in (
-                (["-c", "import pkgutil, unittest; list(pkgutil.walk_packages(['.']))"], False, "stays off"),
+                (["-c", IMPORT_ALL], False, "stays off"),
                 (["-m", "unittest"], True, "is on"),
             ):
                 result = subprocess.run([sys.executable, *arguments], cwd=folder, capture_output=True, text=True, check=True)
@@ -177,13 +182,12 @@ class OnTest(SQLiteCase):
         db.commit.assert_awaited_once()
 
     async def test_direct_calls_without_a_session(self) -> None:
-        async def charge(request: Request) -> str:
-            return (await payonce.Claim.of(request)).key
+        async def charge(request: Request, claim: payonce.Claim) -> str:
+            return claim.key
 
         request = Request({"type": "http", "method": "POST", "headers": [(b"idempotency-key", b"7")]})
         self.assertEqual(await self.route()(charge)(request), "7")
-        result = self.route()(lambda amount: amount)(amount=5)
-        self.assertEqual(result if hasattr(inspect, "markcoroutinefunction") else await result, 5)
+        self.assertEqual(self.route()(lambda amount: amount)(amount=5), 5)
 
     async def test_connection_of_the_guard(self) -> None:
         @self.route(transaction=True)

@@ -119,4 +119,4 @@ class ThreadGateTest(AppTest):
             scope = {"type": "http", "method": method, "path": path, "root_path": root, "headers": []}
             with patch("payonce._asgi.guard.Exchange.run") as run:
                 await self.app(scope, None, None)
-            self.assertEqual(bool(run.call_args.kwargs["gate"]), is_gated, scope)
+            self.assertEqual(bool(run.call_args.args[1]), is_gated, scope)

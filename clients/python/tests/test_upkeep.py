@@ -20,7 +20,7 @@ class UpkeepTest(AppTest):
         def expire_keys() -> None:
             admin.execute("DELETE FROM guard.idempotency_keys")
             admin.execute("SELECT guard.once('old', n::text) FROM generate_series(1, 1001) AS n")
-            pass_time("90 days")
+            pass_time("1200 days")
             admin.execute("SELECT guard.once('new', '1')")
 
         expire_keys()
@@ -68,7 +68,7 @@ class UpkeepTest(AppTest):
         with create_role() as role:
             admin.execute(f"REVOKE payonce_app FROM {role}; GRANT USAGE ON SCHEMA guard TO {role}")
             admin.execute("DELETE FROM guard.idempotency_keys; SELECT guard.once('old', '1')")
-            pass_time("90 days")
+            pass_time("1200 days")
             self.start(make_url(URL).set(username=role, password=role))
             with self.assertRaises(psycopg.errors.InsufficientPrivilege):
                 await self.guard.purge()

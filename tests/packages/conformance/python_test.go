@@ -44,6 +44,16 @@ func checkFastAPI(t *testing.T, s *target) {
 	s.expect(t, newRequest("/session"), "500", "409 outcome_unknown")
 }
 
+func TestPythonLateCommits(t *testing.T) {
+	t.Parallel()
+	var targets []*target
+	for _, name := range []string{"fastapi", "starlette", "django"} {
+		env := []string{"FRAMEWORK=" + name}
+		targets = append(targets, &target{name: name, runtime: "python/python-late", short: true, env: env})
+	}
+	runLateCommits(t, targets...)
+}
+
 // newPythonProject returns a project with a new virtual environment. It can import the third-party libraries that the
 // tests need, but payonce is not installed yet.
 func newPythonProject(t *testing.T) *project {

@@ -25,14 +25,13 @@ from .._core.errors import log
 from .._core.http import SAFE_METHODS
 from .._core.private import require_members
 from .._core.scope import check_scope, report_option_errors
-from .._core.threads import drive, run_in_loop, run_in_thread
+from .._core.threads import drive, find_loop, is_in_loop, run_in_loop, run_in_thread
 from .._transactions.choice import join_session, open_transaction
 from .exchange import call_with_request, find_exchanges
 from .routes import has_yield
 from .stand_in import DirectCall
 from .tasks import PostponedTasks, list_uploads
 
-_mark_as_async = getattr(inspect, "markcoroutinefunction", None)  # Python 3.12
 _running: ContextVar[Running | None] = ContextVar("payonce_running", default=None)
 
 
@@ -83,12 +82,6 @@ class Endpoint:
         self._claims = [name for name, parameter in self._signature.parameters.items() if parameter.annotation is Claim]
         self._injected: dict[str, str] = {}  # maps each option that is a dependency to the parameter with its value
         self._has_checked_tasks = False
-        self.is_threaded = self._is_joined and not self._is_async
-        """True for a `def` handler whose transaction is the application's SQLAlchemy session.
-
-        The wrapper of such a handler is a plain `def`, so that FastAPI serializes its result in a worker thread. In the event loop, reading
-        an ORM attribute could block on the database.
-        """
         self.function = self._build_function()
         if find_spec("fastapi"):
             self._declare_dependencies()
@@ -97,19 +90,20 @@ class Endpoint:
         async def guarded(*args: Any, payonce_context: dict[str, Any] | None = None, **kwargs: Any) -> Any:
             if _is_routed(args, payonce_context):
                 return await self._serve(args, kwargs, payonce_context)
-            result = self._call_directly(args, kwargs, {})
-            return await result if self._is_async else result
+            return await self._call_directly(args, kwargs, {})
 
         def guarded_def(*args: Any, payonce_context: dict[str, Any] | None = None, **kwargs: Any) -> Any:
-            """Wraps a `def` handler. The wrapper is not async either, so that a test can call it without await."""
+            """Wraps a `def` handler, and runs the claim in its thread.
+
+            The wrapper is a plain `def`, so that FastAPI validates its result in a worker thread. In the event loop,
+            reading an ORM attribute could block on the database.
+            """
             if not _is_routed(args, payonce_context):
                 return self._call_directly(args, kwargs, {})
             work = self._serve(args, kwargs, payonce_context)
-            return drive(work) if self.is_threaded else work  # drive runs the claim and the handler in this thread
+            return work if find_loop() and not self._is_joined else drive(work)  # an async decorator awaits it
 
-        function: Handler = guarded_def if self.is_threaded else guarded
-        if _mark_as_async and not (self._is_async or self.is_threaded):
-            function = _mark_as_async(guarded_def)
+        function: Handler = guarded if self._is_async else guarded_def
         functools.update_wrapper(function, self._handler)
         vars(function).pop("__wrapped__")  # otherwise FastAPI would inspect the handler to decide whether to await
         vars(function)["_payonce_options"] = self._options
@@ -167,6 +161,8 @@ class Endpoint:
             raise
         if attempt:
             attempt.leave_handler(raised=False)
+            if isinstance(result, Response):
+                attempt.returned_status = result.status_code
         if isinstance(result, Response) and result.background not in (None, tasks):
             tasks.tasks, result.background = [result.background], None
         if tasks.tasks:
@@ -185,7 +181,7 @@ class Endpoint:
         call = functools.partial(self._handler, *args, **kwargs, **dict.fromkeys(self._claims, claim))
         if self._is_async:
             return call()
-        return run_in_thread(call) if self._is_joined else run_in_threadpool(call)
+        return run_in_threadpool(call) if is_in_loop() else run_in_thread(call)
 
     async def _choose_transaction(self, request: Request, context: dict[str, Any]) -> Transaction | None:
         transaction = self._transaction
@@ -213,5 +209,4 @@ class Endpoint:
             session = transaction.get_session(request)
         chosen = open_transaction(transaction, self._options.database) if transaction and not self._is_joined else None
         direct = DirectCall(self._options, chosen if session is None else join_session(session, is_dependency=False), session, request)
-        run: Any = direct.run if self._is_async else direct.run_sync
-        return run(call)
+        return direct.run(call, True) if self._is_async else drive(direct.run(call, False))

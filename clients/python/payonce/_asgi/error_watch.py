@@ -1,26 +1,16 @@
-"""Watches a response outside all middleware.
-
-Only there can the guard record Starlette's response to an unhandled exception, and see what a client gets after
-middleware has tried to commit.
-"""
+"""Watches a response outside all middleware, where Starlette responds to an unhandled exception."""
 
 from starlette.applications import Starlette
 from starlette.middleware import Middleware
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from .._core.http import SAFE_METHODS
-from .._transactions.writes import Sessions, is_in_route, request_sessions
 from .exchange import Exchange
-from .postponed import PostponedResponse
+from .marker import OutermostMarker
 
 
 class ErrorWatch:
     """Intercepts one request's response after it has passed all middleware, including Starlette's error handling."""
-
-    status = 0
-    """The status that the client gets, once its response has started."""
-    postponed: PostponedResponse | None = None
-    is_over = False
 
     def __init__(self, send: Send) -> None:
         self.is_watching = True
@@ -33,15 +23,7 @@ class ErrorWatch:
             await self.exchanges[0].hold(message, self._send, respond_at_once=True)
         else:
             self.is_watching = False  # the client's response has started
-            if "status" in message:
-                self.status = message["status"]
-                if self.postponed and not await self.postponed.precede(message, self._send):
-                    self._send = _discard
             await self._send(message)
-
-
-async def _discard(message: Message) -> None:
-    pass
 
 
 class _WatchedStack:
@@ -52,28 +34,21 @@ class _WatchedStack:
         if scope["type"] != "http" or scope["method"] in SAFE_METHODS:
             return await self.app(scope, receive, send)
         watch = scope["payonce.errors"] = ErrorWatch(send)
-        token = request_sessions.set(Sessions()) if scope.setdefault("payonce.outermost", watch) is watch else None
-        outer_route = is_in_route.set(False)  # to an app that mounts this one, all of it is a route
         try:
             return await self.app(scope, receive, watch.send)
         finally:
-            is_in_route.reset(outer_route)
-            watch.is_watching, watch.is_over = False, True
+            watch.is_watching = False
             scope.pop("payonce.errors", None)  # the server's send function leads back to the scope
-            if token:
-                request_sessions.reset(token)
-                scope.pop("payonce.outermost", None)
-            if watch.postponed:
-                await watch.postponed.settle()
             for exchange in watch.exchanges:
                 await exchange.give_up()
 
 
 def watch_errors(app: Starlette) -> None:
-    """Wraps the app's whole middleware stack, so that each request gets an ErrorWatch."""
+    """Wraps the app's whole middleware stack, so that each request gets an ErrorWatch and passes a marker."""
     build_plain_stack = app.build_middleware_stack
 
     def build_stack() -> ASGIApp:
+        app.user_middleware.insert(0, Middleware(OutermostMarker))
         stack = build_plain_stack()
         # A tracing library may have wrapped build_stack. Such a library expects an instance of Starlette's own middleware class, so
         # return the stack unchanged. add_watch_later then adds the _WatchedStack on the first ASGI call.

@@ -4,11 +4,10 @@ import asyncio
 import inspect
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from functools import partial
 from typing import Any
 from urllib.parse import quote
-from weakref import ref
 
 import anyio
 from starlette.requests import Request
@@ -16,19 +15,18 @@ from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from .._claims.attempt import Attempt
-from .._claims.decorators import name_handler
+from .._claims.departure import Departure
 from .._claims.options import Options
 from .._claims.transaction import Transaction
 from .._core import http, switch
-from .._core.errors import log
+from .._core.errors import SetupError, log
 from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerprint
 from .._core.http import RefusedError, check_key, join_headers, parse_key_header, refuse_body_errors
 from .._core.notes import write_route_note
 from .._core.scope import check_scope, list_parts, report_option_errors
-from .._core.threads import Work, drive, is_in_loop, run_in_loop, shield, watch_task
+from .._core.threads import T, Work, drive, is_in_loop, run_in_loop, shield, watch_task
 from .._core.wait import count_pool_share, count_share
-from .._transactions import writes
-from .postponed import PostponedResponse, postpone
+from .marker import find_passage
 from .routes import count_threads, has_yield
 from .tasks import PostponedTasks
 
@@ -38,12 +36,7 @@ _DESCRIBING = (b"content-type", b"accept-encoding", b"idempotency-key")
 class Exchange:
     """One request and its response. ASGI messages pass through unchanged until begin claims a key."""
 
-    advice = "commit before the handler returns, or pass transaction=payonce.join(...)"
-    """What to do if the response is stored before middleware commits."""
-    _writes: writes.Writes | None = None  # only for a claimed key without a transaction
-    _postponed: PostponedResponse | None = None
-
-    def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int, engine: object) -> None:
+    def __init__(self, scope: Scope, receive: Receive, send: Send, limit: int, engine: Any, html: bool) -> None:
         self.attempt: Attempt | None = None
         self.tasks: PostponedTasks | None = None
         self.is_task_cancelled = watch_task()
@@ -55,8 +48,9 @@ class Exchange:
         """
         self._scope, self._receive, self._send, self._limit, self._engine = scope, receive, send, limit, engine
         self._body = bytearray()
-        self._has_body = self._disconnected = self._has_given_up = self._has_sent_response = False
-        self._html_refusals = True
+        self._has_body = self._disconnected = self._has_given_up = False
+        self._has_sent_response = self._is_replaced = False
+        self._html_refusals, self._passage = html, find_passage(scope)
         self._unread: deque[Message] = deque()
         self._held: list[Message] = []
         self._answer: http.Response | None = None  # a replay or a refusal
@@ -73,12 +67,13 @@ class Exchange:
         if "idempotency_claim" in request.scope:
             if self.attempt:
                 with shield():
-                    await self.attempt.resume(options)
+                    await _run_step(self.attempt, self.attempt.resume(options))
             elif not (options.optional and not request.scope["idempotency_claim"].key):
                 raise RuntimeError("this request is guarded twice")
             return None
+        if not (transaction or self._passage or switch.is_on):
+            raise SetupError("another app mounts this one, and its middleware may commit: call guard.attach on it too")
         attempt, key, self._answer = Attempt(options, transaction, handler_name), None, None
-        self._html_refusals = options.html_refusals
         start: Callable[[], Work[http.Response | None]]
         turn: tuple[str, ...] = ()
         try:
@@ -104,16 +99,15 @@ class Exchange:
 
         async def begin_once() -> http.Response | None:
             with shield():
-                refusal = await attempt.run(self._start(attempt, start(), is_held))
+                refusal = await _run_step(attempt, self._start(attempt, start(), is_held))
             return refusal
 
         count_places = partial(self._count_places, attempt, request)
         if refusal := await options.waiters.repeat(begin_once, options.wait, count_places, self._pause, key=turn):
             return self._give_answer(refusal)
         request.scope["idempotency_claim"] = attempt.claim
-        sessions = writes.request_sessions.get()
-        if attempt.key and not transaction and writes.is_listening and sessions is not None:
-            self._writes = writes.Writes(sessions)
+        if self._passage and attempt.key and not transaction:
+            self._passage.is_claimed = True
         if is_held:  # extensions such as pathsend would bypass the stored body
             extensions = request.scope.get("extensions") or {}
             request.scope["extensions"] = {name: value for name, value in extensions.items() if not name.startswith("http.response.")}
@@ -228,21 +222,23 @@ class Exchange:
             await self._serve(app, gate)
         except Exception:
             # A dependency failed to close, but the handler's work has committed.
-            if self.tasks and self._has_sent_response and not (self._postponed and self._postponed.has_failed()):
-                await self._run_tasks(self.tasks)
+            if self._has_sent_response:
+                await self._run_tasks()
             raise
         else:
-            if self.tasks:
-                await self._run_tasks(self.tasks)
+            await self._run_tasks()
         finally:
             if self.tasks:
                 self.tasks.close_uploads()
                 self.tasks = None  # their arguments may lead back to this exchange
 
-    async def _run_tasks(self, tasks: PostponedTasks) -> None:
-        if self._postponed:  # do not wait for a commit: the middleware may be waiting for these tasks
-            await self._postponed.settle_if_kept()
-        await tasks.run()
+    async def _run_tasks(self) -> None:
+        """Runs the tasks, unless the handler's work may be lost.
+
+        It does not wait until the response is stored, because middleware may hold it until the tasks have run.
+        """
+        if self.tasks and not (self._is_replaced or (self._passage and self._passage.has_failed)):
+            await self.tasks.run()
 
     async def _serve(self, app: ASGIApp, gate: asyncio.Semaphore | None) -> None:
         """Runs the app. The response is normally held back until the app returns, because a dependency or middleware may still commit."""
@@ -250,18 +246,14 @@ class Exchange:
         async def send(message: Message) -> None:
             if self._answer:
                 self._held.append(message)
-            elif self.attempt:
-                await self.hold(message, self._send, self.responds_early)
             else:
-                await self._send(message)
+                await self.hold(message, self._send, self.responds_early)
 
-        is_watched, token = False, writes.is_in_route.set(True)
+        is_watched = False
         try:
             if gate:
                 await self.receive_body(self._limit)  # read the body first, so that a slow client does not hold the semaphore
-                async with gate:
-                    await app(self._scope, self._deliver, send)
-            else:
+            async with gate or nullcontext():
                 await app(self._scope, self._deliver, send)
             if self._has_response() and not self._answer:
                 await self._respond(self._send)
@@ -272,7 +264,6 @@ class Exchange:
             is_watched = await self._pass_error_on()
             raise
         finally:
-            writes.is_in_route.reset(token)
             if not is_watched:
                 self._has_given_up = True
                 if self.attempt:
@@ -316,8 +307,6 @@ class Exchange:
         self._has_given_up = True
         if self.attempt:
             self.attempt.leave_handler(raised=True)
-            if self._writes:
-                self._writes.leave_handler()
             await self._finish(None)
 
     async def _record(self) -> Message:
@@ -339,47 +328,23 @@ class Exchange:
     def _has_response(self) -> bool:
         return bool(self._held) and self._held[-1]["type"] == "http.response.body" and not self._held[-1].get("more_body")
 
-    async def _finish(self, response: http.Response | None) -> http.Response | None:
+    async def _finish(self, response: http.Response | None) -> Any:
         attempt, self.attempt, self._held = self.attempt, None, []
         if attempt:
             with shield():
-                return await attempt.finish(response)
+                return await (self._passage or Departure()).finish(attempt, response, self._present)
         return None
 
-    def _offer_to_postpone(self, attempt: Attempt, written: writes.Writes, response: http.Response) -> bool:
-        """Reports whether a PostponedResponse has taken the attempt over."""
-        endpoint, advice = self._scope.get("endpoint"), self.advice
-        watch = self._scope.get("payonce.outermost") if self in find_exchanges(self._scope).values() else None
-
-        def warn() -> None:
-            attempt.warn_about_late_commit(advice, name_handler(endpoint) if endpoint else "")
-
-        self._postponed = postpone(attempt, written, response, watch, warn, self._build_replacer)
-        if self._postponed:
-            self.attempt, self._held = None, []
-        return bool(self._postponed)
-
-    def _build_replacer(self) -> Callable[[http.Response], Response]:
-        """Returns a function that prepares a response to send instead of the handler's, and drops the handler's tasks.
-
-        It does not hold the exchange, whose scope would keep a session that the application leaves to the collector.
-        """
-        get_exchange, headers, html_refusals = ref(self), Request(self._scope).headers, self._html_refusals
-
-        def replace(other: http.Response) -> Response:
-            if (exchange := get_exchange()) and exchange.tasks:
-                exchange.tasks.discard()
-            return _to_starlette(http.present_response(other, headers, html_refusals))
-
-        return replace
+    def _present(self, answer: http.Response) -> Response:
+        return _to_starlette(http.present_response(answer, Request(self._scope).headers, self._html_refusals))
 
     async def _respond(self, send: Send) -> None:
         start, body = self._held[0], b"".join([part.get("body", b"") for part in self._held])
         start["headers"] = list(start.get("headers", ()))
         response = http.Response(int(start["status"]), _decode_headers(start["headers"]), body)
-        is_postponed = self.attempt and self._writes and self._offer_to_postpone(self.attempt, self._writes, response)
-        if not is_postponed and (other := await self._finish(response)):
-            await self._build_replacer()(other)(self._scope, self._receive, send)
+        if other := await self._finish(response):
+            self._is_replaced = True
+            await other(self._scope, self._receive, send)
         else:
             self._has_sent_response = True
             await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})
@@ -399,6 +364,11 @@ async def call_with_request(function: Any, request: Request) -> Any:
         return await value if inspect.isawaitable(value) else value
 
     return await run_in_loop(call()) if callable(function) else function
+
+
+def _run_step(attempt: Attempt, step: Work[T]) -> Work[T]:
+    """Like Attempt.run, but a `def` handler's thread also passes an asynchronous data layer's step to the loop."""
+    return run_in_loop(step) if attempt.transaction and not attempt.transaction.is_blocking() else attempt.run(step)
 
 
 def _decode_headers(headers: list[tuple[bytes, bytes]]) -> dict[str, str]:

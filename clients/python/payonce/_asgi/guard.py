@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
 from importlib import import_module
 from typing import Any
-from weakref import ref
+from weakref import WeakSet, ref
 
 from starlette.applications import Starlette
 from starlette.middleware import Middleware
@@ -23,7 +23,6 @@ from .._core.scope import list_parts, require_scope
 from .._jobs import guard as jobs
 from .._postgres.deadline import CLAIM_TIMEOUT
 from .._postgres.statements import to_seconds
-from .._transactions import writes
 from .._transactions.choice import load_session_transaction
 from .endpoint import Endpoint, joins_session, unwrap_alias
 from .error_watch import watch_errors
@@ -44,29 +43,33 @@ class Guard(jobs.Guard):
         )
         self._is_checked = False
         self._limit = self._limit_without_header = 0
+        self._apps: WeakSet[Starlette] = WeakSet()
         self._handlers: list[Handler] = []
-        self._threaded_endpoints: list[Handler] = []
 
     def attach(self, app: Starlette) -> None:
         """Prepares an app for guarded routes. It may be called before or after adding other middleware."""
 
         def wrap(app: ASGIApp) -> ASGIApp:
-            writes.listen()  # SQLAlchemy may have been imported since attach
             threaded = []
             for documented in (owner, *(getattr(route, "app", None) for route in list_routes(router))):
                 _describe_in_openapi(documented)
             for own in list_own_routes(router):
                 for route in (own, *list_routes(own)):
-                    endpoint = getattr(route, "endpoint", None)
-                    if endpoint in self._handlers:
+                    if getattr(route, "endpoint", None) in self._handlers:
                         message = f"{route.path} is not guarded: put @guard.route below the route's own decorator"
                         return functools.partial(_fail_startup, message)
-                    if endpoint and inspect.unwrap(endpoint) in self._threaded_endpoints:
+                    mounted = getattr(route, "app", None)  # its middleware must not come between handler and guard
+                    is_app = isinstance(mounted, Starlette) and mounted.user_middleware
+                    if is_app and any(map(_is_guarded, list_routes(mounted))):
+                        self.attach(route.app)
+                    if _is_guarded(route) and not inspect.iscoroutinefunction(inspect.unwrap(route.endpoint)):
                         threaded.append(build_matcher(route, is_mounted=route is not own))
             return functools.partial(self._serve, app, threaded)
 
         require_members("starlette")
-        writes.listen()
+        if app in self._apps:
+            return
+        self._apps.add(app)
         owner, router = app, app.router
         app.user_middleware.append(Middleware(wrap))
         watch_errors(app)
@@ -93,10 +96,12 @@ class Guard(jobs.Guard):
             return app(scope, receive, send)
         self._database.note_server_loop()
         limit = self._limit if b"idempotency-key" in dict(scope["headers"]) else self._limit_without_header
-        exchange = Exchange(scope, receive, send, limit, self._engine)
+        exchange = Exchange(scope, receive, send, limit, self._engine, self._html_refusals)
         scope.setdefault("payonce", {})[self] = ref(exchange)  # weak, because the exchange has the scope
-        is_threaded = threaded and any(matches(scope) for matches in threaded)
-        return exchange.run(app, gate=get_thread_gate() if is_threaded else None)
+        gate = None
+        if threaded and "payonce.gate" not in scope and any(matches(scope) for matches in threaded):
+            gate = scope["payonce.gate"] = get_thread_gate()  # a mounted app must not wait for it a second time
+        return exchange.run(app, gate)
 
     def route(
         self, *, scope: Any, transaction: Any = False, recovers: bool = False, durable_claim: bool = False,
@@ -127,7 +132,7 @@ class Guard(jobs.Guard):
         options = Options(
             self._database, bool(recovers), to_seconds(lease), to_seconds(ttl), limit, store, key, optional, classify,
             durable_claim=bool(durable_claim), fingerprint=fingerprint, wait=to_seconds(wait), waiters=self._waiters,
-            note=unwrap_alias(note), html_refusals=self._html_refusals,
+            note=unwrap_alias(note),
         )
         self._limit = max(self._limit, limit)
         if key or joins_session(transaction):
@@ -140,11 +145,8 @@ class Guard(jobs.Guard):
             import_module(".._transactions.provided", __package__)
 
         def decorate(handler: Handler) -> Handler:
-            endpoint = Endpoint(self, handler, scope, transaction, options)
             self._handlers.append(handler)
-            if endpoint.is_threaded:
-                self._threaded_endpoints.append(endpoint.function)
-            return endpoint.function
+            return Endpoint(self, handler, scope, transaction, options).function
 
         return decorate
 
@@ -154,6 +156,10 @@ async def _fail_startup(message: str, scope: Scope, receive: Receive, send: Send
         await receive()
         await send({"type": "lifespan.startup.failed", "message": message})
     raise RuntimeError(message)
+
+
+def _is_guarded(route: object) -> bool:
+    return hasattr(getattr(route, "endpoint", None), "_payonce_options")
 
 
 def _describe_in_openapi(app: Any) -> None:

@@ -26,20 +26,10 @@ class DirectCall:
         self._session = getattr(session, "sync_session", session)
         self._blocks = session is not None and session is self._session
 
-    def run_sync(self, handle: Callable[[Claim], T]) -> T:
-        claim = drive(self._begin())
-        try:
-            result = handle(claim)
-        except BaseException:
-            drive(self._attempt.abort())
-            raise
-        drive(self._finish(result))
-        return result
-
-    async def run(self, handle: Callable[[Claim], Coroutine[Any, Any, T]]) -> T:
+    async def run(self, handle: Callable[[Claim], Any], is_async: bool) -> Any:
         claim = await self._step(self._begin())
         try:
-            result = await handle(claim)
+            result = await handle(claim) if is_async else handle(claim)
         except BaseException:
             await self._step(self._attempt.abort())
             raise
@@ -55,8 +45,6 @@ class DirectCall:
         key = request.headers.get("idempotency-key") if request and "headers" in request.scope else None
         if await self._attempt.begin_stand_in(key):
             raise RuntimeError("the route's transaction did not begin; the logger payonce has the reason")
-        if request:
-            request.scope["idempotency_claim"] = self._attempt.claim
         return self._attempt.claim
 
     async def _finish(self, result: Any) -> None:

@@ -30,10 +30,6 @@ class PostponedTasks:
 
         await self._context.run(asyncio.create_task, run_each())
 
-    def discard(self) -> None:
-        """Drops the tasks. Used when the guard replaces the handler's response, because the handler's work may not have committed."""
-        self._tasks = []
-
     def close_uploads(self) -> None:
         for upload in self._uploads:
             upload.file.close()

@@ -9,7 +9,7 @@ from typing import get_args
 from .._core import switch
 from .._core.contract import CONTRACT
 from .._core.errors import is_sql_missing, log, report_failure
-from .._core.http import Request, Response, Result, build_problem, build_response
+from .._core.http import Request, Response, Result, build_problem, build_response, is_same_ending
 from .._core.notes import read_time
 from .._core.scope import join_scope, warn_about_tenants
 from .._core.threads import T, Work, drive, is_in_loop, run_in_thread
@@ -26,12 +26,6 @@ enclosing: ContextVar["Attempt | None"] = ContextVar("payonce_enclosing", defaul
 """The attempt whose transaction the running handler or job is using, if any."""
 
 
-def _is_success(response: Response, result: str) -> bool:
-    if result == "by_status":
-        return response.status < 400 and response.status not in (307, 308)
-    return result == "success"
-
-
 class Attempt:
     """One attempt at a request. Call one of the begin methods, run the handler, and then call finish.
 
@@ -46,9 +40,11 @@ class Attempt:
         self.key: Key | None = None
         """None until the key is claimed."""
         self.raised = self.is_open = False
+        self.returned_status = 500
+        """The handler's own status, if it has returned a response object."""
         self.omits_body = False
         """If true, the key is completed without storing the body, as for a response over the size limit."""
-        self._options, self._handler_name, self._accept_encoding = options, handler_name, ""
+        self._options, self.handler_name, self._accept_encoding = options, handler_name, ""
 
     async def run(self, step: Work[T]) -> T:
         """Runs a coroutine such as begin(). If the data layer is blocking, the whole step runs in one worker thread."""
@@ -145,25 +141,24 @@ class Attempt:
             except Exception as error:
                 log.warning("could not roll back the handler's transaction: %s", error)
 
-    def warn_about_late_commit(self, advice: str, handler_name: str = "") -> None:
-        name = self._handler_name or handler_name or "a handler"
-        if (topic := "late commit of " + name) not in self._options.reported:
-            self._options.reported.add(topic)
-            message = "the response of %s is stored before its transaction commits, so a retry may report lost rows; %s"
-            log.warning(message, name, advice)
-
-    async def finish(self, response: Response | None, has_lost_writes: bool = False) -> Response | None:
+    async def finish(self, response: Response | None) -> Response | None:
         """Records the framework's response, if there is one. Returns a different response if that must be sent instead."""
+        return await self.end(*self.judge(response))
+
+    def judge(self, response: Response | None) -> tuple[Response, str]:
+        """Returns the response to record, and its result for the guard's SQL."""
         result = self._classify(response)
         response = response or _ERROR
         if self.raised and self._looks_successful(response, result):
             log.warning("a handler raised, but its response looks like a success; the guard treats it as a 500 and rolls back")
-            response, result = _ERROR, "by_status"
-        if has_lost_writes and _is_success(response, result):
-            log.error("middleware did not commit the writes of %s; the guard treats that as a 500", self._handler_name)
-            response, result = _ERROR, "by_status"
+            return _ERROR, "by_status"
+        # by_status would release the key after a 307 or 308, but here the handler has run.
+        return response, "success" if result == "by_status" and response.status < 400 else result
+
+    async def end(self, response: Response, result: str) -> Response | None:
+        """Records what judge has returned. Returns a different response if that must be sent instead."""
         try:
-            if self.transaction and self.is_open and _is_success(response, result) and not self.claim._lost:
+            if self.transaction and self.is_open and result == "success" and not self.claim._lost:
                 return await self.run(self._commit(self.transaction, response, result))
             return await self.run(self._end_without_commit(response, result))
         except BaseException:
@@ -191,6 +186,9 @@ class Attempt:
             return "unknown"
         if self.claim.released:
             return "no_effect"
+        given = self.returned_status
+        if response and given < 400 and not (self.transaction or is_same_ending(given, response.status)):
+            return "unknown"  # code between the handler and the guard has failed, perhaps in its commit
         try:
             result = self._options.classify(response) if response and self._options.classify else None
             if result is not None and result not in get_args(Result):
@@ -211,9 +209,9 @@ class Attempt:
 
     async def _commit(self, transaction: Transaction, response: Response, result: str) -> Response | None:
         self.is_open, key = False, self.key
-        if key and not transaction.was_used() and self._handler_name not in self._options.reported:
-            self._options.reported.add(self._handler_name)
-            log.warning("%s succeeded without using its transaction, so a retry may repeat its work after a crash", self._handler_name)
+        if key and not transaction.was_used() and self.handler_name not in self._options.reported:
+            self._options.reported.add(self.handler_name)
+            log.warning("%s succeeded without using its transaction, so a retry may repeat its work after a crash", self.handler_name)
         try:
             state = transaction.closing_state
             close = self._held.build_success(self._describe(response, result, state)) if key else None
@@ -249,7 +247,7 @@ class Attempt:
         commit_here = self.transaction.find_commit() if self.transaction else None
         try:
             stored = self._describe(response, result, state)
-            is_plain_success = not self.transaction and state == "none" and _is_success(response, result)
+            is_plain_success = not self.transaction and state == "none" and result == "success"
             if is_plain_success and (await self._held.close(self._held.build_success(stored), None))[0] == "completed":
                 return None
             row = await self._held.close(self._held.build_close(stored), commit_here)
@@ -263,7 +261,7 @@ class Attempt:
         if row[0] == "abandoned" or (row[0] == "failed" and key.is_recoverable):
             key.report_doubt("its attempt ended without a final response")
         is_overtaken = row[0] == "replay" and self.transaction and state == "ended"
-        if is_overtaken and (self.claim._lost or _is_success(response, result)):
+        if is_overtaken and (self.claim._lost or result == "success"):
             message = CONTRACT["messages"]["discarded"]
             log.warning("%s: key=%r downstream_key=%s", message, key.name, key.downstream_key)
         if row[0] in accepted:

@@ -1,14 +1,10 @@
 """A handler's view of its idempotency key."""
 
 from datetime import datetime, timezone
-from importlib.util import find_spec
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from .._core.notes import derive_reference
 from .._postgres.statements import Call, check, check_sync
-
-if TYPE_CHECKING or find_spec("starlette"):
-    from starlette.requests import Request  # imported at run time, because FastAPI reads the annotation of Claim.of
 
 
 class LeaseLostError(Exception):
@@ -81,11 +77,3 @@ class Claim:
         if not held:
             self._lost = True
             raise LeaseLostError("another attempt has taken over this idempotency key, or the transaction's snapshot predates the claim")
-
-    @staticmethod
-    async def of(request: "Request") -> "Claim":
-        """Returns the claim of a guarded FastAPI or Starlette request."""
-        claim = request.scope.get("idempotency_claim")
-        if not isinstance(claim, Claim):
-            raise RuntimeError("this request has no claim yet: under @guard.route, declare the parameter `claim: Claim`")
-        return claim

@@ -26,7 +26,6 @@ class Options:
     durable_claim: bool = False
     fingerprint: Any = "raw"
     note: Any = None
-    html_refusals: bool = True
     wait: float = 0
     waiters: Waiters = field(default_factory=Waiters)
     reported: set[str] = field(default_factory=set)

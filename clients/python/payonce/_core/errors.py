@@ -76,12 +76,9 @@ def report_failure(error: Exception) -> str:
     """Returns the name of the error response to send when the handler cannot run. It also logs the cause, unless that is a locked key."""
     if is_key_locked(error):
         return "conflict"
-    if isinstance(error, BusyError):
+    if isinstance(error, (BusyError, SetupError)):
         log.error("the handler did not run: %s", error)
-        return "busy"
-    if isinstance(error, SetupError):
-        log.error("the handler did not run: %s", error)
-        return "failed"
+        return "busy" if isinstance(error, BusyError) else "failed"
     if is_transient(error):
         log.error("the database is unavailable, so the handler did not run: %s", error)
         return "unavailable"

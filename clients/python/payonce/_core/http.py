@@ -85,6 +85,11 @@ def build_problem(name: str, cause: Exception | None = None) -> Problem:
     return Problem(problem["status"], headers, body, name, cause)
 
 
+def is_same_ending(given: int, sent: int) -> bool:
+    """Reports whether the status `sent` still tells the client of a success that a handler gave the status `given`."""
+    return sent == given or sent < (300 if given < 300 else 400)
+
+
 def is_navigation(headers: Mapping[str, str]) -> bool:
     """Reports whether a browser will show the response as a page. Over plain HTTP, it sends no Sec-Fetch-Mode."""
     if mode := headers.get("sec-fetch-mode"):

@@ -6,10 +6,10 @@ Each function explains why the public API is not enough. A member that the guard
 import inspect
 import sys
 from collections.abc import Callable, Iterator
-from functools import cache, wraps
+from functools import cache
 from importlib import import_module
-from types import SimpleNamespace
-from typing import Any, Literal, NamedTuple
+from types import ModuleType, SimpleNamespace
+from typing import Any, NamedTuple
 
 from .errors import SetupError
 
@@ -31,9 +31,6 @@ _NEEDS = {
     "rest framework": {"rest_framework.request:Request": "_request"},
     "ninja": {"ninja.operation:Operation": "view_func"},
 }
-_OWN_CALLERS = ("sqlalchemy.", "payonce.")
-Access = Literal["application", "commit", "rollback"]
-_ENDS: dict[str, Access] = {"_commit_impl": "commit", "_rollback_impl": "rollback"}
 
 
 @cache
@@ -63,6 +60,12 @@ def _list_names(owner: Any, path: str) -> Iterator[object]:
             yield from (*code.co_names, *code.co_consts)
         elif inspect.ismodule(owner) and inspect.isclass(value) and value.__module__ == path:
             yield from _list_names(value, path)
+
+
+def is_importing() -> bool:
+    """Reports whether a module is being imported, which only the private ModuleSpec._initializing shows."""
+    modules = [module for module in list(sys.modules.values()) if type(module) is ModuleType]  # others may be lazy
+    return any(getattr(vars(module).get("__spec__"), "_initializing", False) for module in modules)
 
 
 def create_engine_connection(engine: Any) -> Any:
@@ -122,59 +125,6 @@ def get_session_connections(session: Any) -> dict[Any, Any]:
     """
     root = session.get_transaction()
     return (root and root._connections) or {}  # SQLAlchemy 1.4 sets it to None when another thread closes the session
-
-
-def is_flushing(session: Any) -> bool:
-    """Reports whether a SQLAlchemy session is flushing, from its private _flushing. No event ends a failed flush."""
-    return bool(getattr(session, "_flushing", False))
-
-
-def is_pg8000_idle(driver: Any) -> bool:
-    """Reports whether a connection is pg8000's and has no transaction, which only its private _in_transaction shows."""
-    return getattr(driver, "_in_transaction", None) is False
-
-
-def watch_driver_access(connection_class: Any, note: Callable[[Any, Access], None]) -> bool:
-    """Wraps SQLAlchemy's Connection.connection, the property that leads to the driver, which has no event.
-
-    It calls note before the application gets the driver, and before the private _commit_impl or _rollback_impl does.
-    Their public events would turn on all events of every connection.
-    It returns False, and changes nothing, if one of these methods is missing.
-    """
-    plain = connection_class.connection
-    if not (isinstance(plain, property) and plain.fget and all(hasattr(connection_class, name) for name in _ENDS)):
-        return False
-    get_plain = plain.fget
-
-    def get(connection: Any) -> Any:
-        try:
-            caller = sys._getframe(1)
-        except ValueError:  # the greenlet of AsyncConnection.get_raw_connection
-            note(connection, "application")
-        else:
-            if (name := caller.f_code.co_name) in _ENDS:
-                note(connection, _ENDS[name])
-            elif name != "_begin_impl" and not str(caller.f_globals.get("__name__")).startswith(_OWN_CALLERS):
-                note(connection, "application")
-        return get_plain(connection)
-
-    connection_class.connection = property(get, plain.fset, plain.fdel, plain.__doc__)
-    return True
-
-
-def watch_close(session_class: Any, note: Callable[[Any], None]) -> None:
-    """Calls note before a SQLAlchemy session is closed. Its events come after it has dropped unflushed changes."""
-
-    def wrap(close_plain: Callable[..., Any]) -> Callable[..., Any]:
-        @wraps(close_plain)
-        def close(self: Any, *args: Any, **kwargs: Any) -> Any:  # another library's wrapper may take arguments
-            note(self)
-            return close_plain(self, *args, **kwargs)
-
-        return close
-
-    for name in {"close", "invalidate", "reset"} & vars(session_class).keys():
-        setattr(session_class, name, wrap(getattr(session_class, name)))
 
 
 def wrap_checkout(transaction: Any, wrapper: Callable[[Callable[[], Any]], Any] | None) -> None:

@@ -13,12 +13,10 @@ from .._core import switch
 from .._core.threads import drive
 from .._core.wait import Waiters
 from .._postgres.database import Database
-from .._postgres.statements import to_seconds
+from .._postgres.statements import EVENT_TTL, to_seconds
 from .._reconciling.reconciler import Reconciler
 from .job import Job, check_function
 from .outcomes import RunResult
-
-_TTL = timedelta(days=30)  # a queue may redeliver a message much later than an HTTP client retries
 
 
 class Runner(Reconciler, ABC):
@@ -35,10 +33,10 @@ class Runner(Reconciler, ABC):
         if job.transaction:
             job.transaction.end_job()
 
-    async def _build_job(
+    async def _run(
         self, request: tuple[object, ...], function: Callable[..., Any], is_async: bool, transaction: Any,
         recovers: bool, durable_claim: bool, limit: int, *durations: float | timedelta,
-    ) -> Job:
+    ) -> RunResult:
         name, (lease, ttl, wait) = check_function(function, is_async), map(to_seconds, durations)
         if not (isinstance(limit, int) and limit > 0):
             raise ValueError("limit must be a positive number of bytes")
@@ -52,12 +50,28 @@ class Runner(Reconciler, ABC):
         job = Job(options, self._choose_job_transaction(transaction, is_async), name, *request)
         if job.transaction:
             job.transaction.reserve_for_job(is_async)
-        return job
+        try:
+            if replay := await job.begin():
+                return replay
+            try:
+                with job.enclose():
+                    value = await function(job.claim) if is_async else function(job.claim)
+                if inspect.iscoroutine(value) and not is_async:
+                    value.close()
+                    raise TypeError("the function returned a coroutine, which run_sync cannot await: await run")
+            except BaseException as error:
+                if stored := await job.fail(error):
+                    return stored
+                raise
+            return await job.finish(value)
+        finally:
+            self._end_job(job)
 
     async def run(
         self, scope: Any, key: Any, arguments: Any, function: Callable[[Claim], Awaitable[Any]], *, transaction: Any = False,
-        recovers: bool = False, durable_claim: bool = False, lease: float | timedelta = 60, ttl: float | timedelta = _TTL,
-        limit: int = 1 << 20, wait: float | timedelta = 0, note: Mapping[str, Any] | None = None,
+        recovers: bool = False, durable_claim: bool = False, lease: float | timedelta = 60,
+        ttl: float | timedelta = EVENT_TTL, limit: int = 1 << 20, wait: float | timedelta = 0,
+        note: Mapping[str, Any] | None = None,
     ) -> RunResult:
         """Awaits function(claim) once for this key, and stores its result as JSON. Later calls get that result.
 
@@ -70,45 +84,17 @@ class Runner(Reconciler, ABC):
         doubt, unless the function called claim.release() or the transaction rolled back. So can task.cancel() before the result is stored.
         """
         request = (scope, key, arguments, note)
-        job = await self._build_job(request, function, True, transaction, recovers, durable_claim, limit, lease, ttl, wait)
-        try:
-            if replay := await job.begin():
-                return replay
-            try:
-                with job.enclose():
-                    value = await function(job.claim)
-            except BaseException as error:
-                if stored := await job.fail(error):
-                    return stored
-                raise
-            return await job.finish(value)
-        finally:
-            self._end_job(job)
+        return await self._run(request, function, True, transaction, recovers, durable_claim, limit, lease, ttl, wait)
 
     def run_sync(
         self, scope: Any, key: Any, arguments: Any, function: Callable[[Claim], Any], *, transaction: Any = False,
-        recovers: bool = False, durable_claim: bool = False, lease: float | timedelta = 60, ttl: float | timedelta = _TTL,
-        limit: int = 1 << 20, wait: float | timedelta = 0, note: Mapping[str, Any] | None = None,
+        recovers: bool = False, durable_claim: bool = False, lease: float | timedelta = 60,
+        ttl: float | timedelta = EVENT_TTL, limit: int = 1 << 20, wait: float | timedelta = 0,
+        note: Mapping[str, Any] | None = None,
     ) -> RunResult:
         """Like run, for a synchronous function. It runs in the caller's thread."""
         request = (scope, key, arguments, note)
-        job = drive(self._build_job(request, function, False, transaction, recovers, durable_claim, limit, lease, ttl, wait))
-        try:
-            if replay := drive(job.begin()):
-                return replay
-            try:
-                with job.enclose():
-                    value = function(job.claim)
-                if inspect.iscoroutine(value):
-                    value.close()
-                    raise TypeError("the function returned a coroutine, which run_sync cannot await: await run")
-            except BaseException as error:
-                if stored := drive(job.fail(error)):
-                    return stored
-                raise
-            return drive(job.finish(value))
-        finally:
-            self._end_job(job)
+        return drive(self._run(request, function, False, transaction, recovers, durable_claim, limit, lease, ttl, wait))
 
     async def purge(self) -> int:
         """Deletes the expired keys, and returns their number. Call it regularly, unless pg_cron purges them.

@@ -138,9 +138,6 @@ class Database:
         if self.supplied and not is_in_loop() and find_loop():
             raise TypeError("a _sync method would block the event loop of the guard's pool: await run or purge")
 
-    def has_pools(self) -> bool:
-        return bool(self._pools)
-
     def _close_blocking(self) -> None:
         for database in (self, *self._siblings):
             for (owner, _), pool in list(database._pools.items()):

@@ -4,8 +4,8 @@ import asyncio
 import socket
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Awaitable, Callable, Sequence
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from functools import cache, partial
 from importlib import import_module
 from typing import Any
@@ -110,12 +110,18 @@ class Link(ABC):
             time.sleep(GRACE)
             twin.shutdown(socket.SHUT_RDWR)
 
-    def watch_standby(self) -> "_StandbyWatch":
-        """Returns a context manager to put around a commit. It yields a list of warnings.
+    @contextmanager
+    def watch_standby(self) -> Iterator[list[str]]:
+        """Goes around a commit, and yields a list of warnings.
 
         The list stays empty unless PostgreSQL's wait for a synchronous standby was cancelled. The standby may then lack the commit.
         """
-        return _StandbyWatch(self._listen)
+        warnings: list[str] = []
+        stop = self._listen(lambda routine: warnings.extend({routine}.intersection(CONTRACT["standby_warnings"])))
+        try:
+            yield warnings
+        finally:
+            stop()
 
     async def commit(self, call: Call, deadline: Deadline, role: str | None = None) -> Row:
         """Runs and commits one call. If the connection is in a transaction, that is committed too, and a new one begins."""
@@ -172,19 +178,6 @@ class Link(ABC):
     async def _settle(self, command: str) -> None:
         if not self.is_idle():
             await self.execute(command)
-
-
-class _StandbyWatch:
-    def __init__(self, listen: Callable[[Callable[[str], object]], Callable[[], object]]) -> None:
-        self._listen = listen
-
-    def __enter__(self) -> list[str]:
-        warnings: list[str] = []
-        self._stop = self._listen(lambda routine: warnings.extend({routine}.intersection(CONTRACT["standby_warnings"])))
-        return warnings
-
-    def __exit__(self, *_: object) -> None:
-        self._stop()
 
 
 def quote_name(name: str) -> str:

@@ -8,15 +8,14 @@ from typing import Any
 from sqlalchemy import event, util
 from sqlalchemy.pool import QueuePool
 
-from .._core.errors import BusyError, log
+from .._core.errors import BusyError, SetupError
 from .._core.private import create_engine_connection, is_from_psycopg_pool, require_members
 from .._core.threads import T, Work, drive, is_in_loop, run_in_loop, run_in_thread, start_thread
-from .connect import Connector, build_connector, check_direct, connect_with, read_parameters
+from .connect import Connector, check_direct, connect_with, read_parameters
 from .database import Database
 from .deadline import Deadline
 from .drivers import DRIVERS, Asyncpg, Link, open_link
 from .statements import Call, Row
-from .urls import write_url
 
 
 async def run_sync(is_async: bool, work: Callable[[], T]) -> T:
@@ -100,22 +99,19 @@ def close_siblings(engine: Any) -> None:
 
 
 def build_engine_connector(engine: Any) -> Connector:
-    """Returns a Connector that uses the engine's current settings, such as a rotated password. For an unknown driver, it uses the URL."""
+    """Returns a Connector that uses the engine's current settings, such as a rotated password."""
     require_members("engine")
-    if engine.dialect.driver in DRIVERS:
-        return Connector(functools.partial(_connect_like, engine), not engine.dialect.is_async)
-    return _build_url_connector(engine)
+    if engine.dialect.driver not in DRIVERS:
+        raise _refuse_engine(engine)
+    return Connector(functools.partial(_connect_like, engine), not engine.dialect.is_async)
 
 
-def _build_url_connector(engine: Any) -> Connector:
-    if not vars(engine.dialect).get("_payonce_has_warned"):
-        engine.dialect._payonce_has_warned = True
-        log.warning(
-            "the guard cannot copy the connections of this %s engine, so it uses only the engine's URL, without the TLS"
-            " settings, connect_args, creator or hooks; give Guard a URL with sslmode=verify-full and sslrootcert",
-            engine.dialect.driver,
-        )
-    return build_connector(write_url(engine.url))
+def _refuse_engine(engine: Any) -> SetupError:
+    """The engine's URL alone would lack its TLS settings, so the guard does not fall back to it."""
+    return SetupError(
+        f"the guard cannot copy the connections of this {engine.dialect.driver} engine, with their TLS settings;"
+        " give Guard a URL instead, with sslmode=verify-full and sslrootcert if you use TLS"
+    )
 
 
 def watch_outer_pool(engine: Any) -> None:
@@ -145,7 +141,7 @@ async def _connect_like(engine: Any) -> Link:
         return link
     try:
         if raw is None:
-            return await _build_url_connector(engine).connect()
+            raise _refuse_engine(engine)
         parameters, is_lent = read_parameters(raw), is_from_psycopg_pool(raw)
     finally:
         await run_sync(dialect.is_async, adapter.close)

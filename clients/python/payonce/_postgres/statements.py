@@ -15,6 +15,8 @@ from .._core.threads import run_in_thread
 Row = tuple[Any, ...]
 Call = tuple[str, Row]
 Name = str | int | UUID
+EVENT_TTL = timedelta(days=1095)
+"""The default lifetime of the keys of once and run. It outlasts every provider's redelivery."""
 SEAL: str = CONTRACT["statements"]["seal"]
 UNSEAL: str = CONTRACT["statements"]["unseal"]
 # These statements fail unless a transaction is open, because PostgreSQL rejects a savepoint outside one. Without this check, the
@@ -40,7 +42,9 @@ class _PendingCheck:
         raise TypeError("await payonce.once(...), or use once_sync")
 
 
-def once(tx: Any, scope: Name, key: Name, ttl: float | timedelta = timedelta(days=30), *, schema: str = "guard") -> Awaitable[bool]:
+def once(
+    tx: Any, scope: Name, key: Name, ttl: float | timedelta = EVENT_TTL, *, schema: str = "guard",
+) -> Awaitable[bool]:
     """Returns True the first time a key is seen. Do the work in the same transaction.
 
     It covers only writes to this database. For work that calls another service, use Guard.run.
@@ -49,7 +53,7 @@ def once(tx: Any, scope: Name, key: Name, ttl: float | timedelta = timedelta(day
     return _PendingCheck(tx, _build_once(scope, key, ttl, schema))
 
 
-def once_sync(tx: Any, scope: Name, key: Name, ttl: float | timedelta = timedelta(days=30), *, schema: str = "guard") -> bool:
+def once_sync(tx: Any, scope: Name, key: Name, ttl: float | timedelta = EVENT_TTL, *, schema: str = "guard") -> bool:
     """Like once, for synchronous psycopg, SQLAlchemy and Django connections."""
     call = _build_once(scope, key, ttl, schema)
     return _note_once(call, check_sync(tx, *call))

@@ -15,7 +15,7 @@ class Watcher:
     def note_statement(self, connection: Any, statement: str) -> None:
         """Runs before the statement."""
 
-    def note_result(self, connection: Any, cursor: Any) -> None:
+    def note_result(self, connection: Any) -> None:
         """Runs after a statement that succeeded."""
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
@@ -41,9 +41,9 @@ def _before_statement(connection: Any, cursor: Any, statement: str, parameters: 
     return statement, parameters
 
 
-def _after_statement(connection: Any, cursor: Any, *_: Any) -> None:
+def _after_statement(connection: Any, *_: Any) -> None:
     if watcher := vars(connection).get("_payonce"):
-        watcher.note_result(connection, cursor)
+        watcher.note_result(connection)
 
 
 def _before_end(connection: Any, is_commit: bool) -> None:

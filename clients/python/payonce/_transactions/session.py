@@ -23,13 +23,11 @@ from .._core.wait import count_pool_share
 from .._postgres.drivers import Link, Psycopg
 from .._postgres.engine import commit_on, find_link, run_sync, wait
 from .._postgres.statements import SEAL, Call, Row, fetch_sync, refuse_transaction_end, unwrap_session
-from . import writes
 from .binds import borrow_connection, find_connection, has_plain_bind, is_nested, protect_outer_transaction, use_engine
 from .checkout import Checkout
 from .commits import CommitWatch
 from .events import Watcher, has_snapshot, watch
 from .schema import claim_beside, describe_translation, read_surroundings
-from .sql_text import list_effects
 
 
 class SessionTransaction(Transaction, Watcher):
@@ -55,10 +53,7 @@ class SessionTransaction(Transaction, Watcher):
     _is_committed = False  # SQLAlchemy has reported its commit
     _has_late_statement = False  # a statement has run since the guard began its own commit
 
-    # Whether middleware has undone the handler's work, as a timeout does (see note_undoing).
-    _first_write: Any = None  # the transaction or savepoint of the first write that is uncommitted
-    _is_first_write = False  # the latest statement is that write
-    _was_undone = False  # a write or a change is lost, so the guard must not commit
+    _was_undone = False  # the handler's work may be lost, so the guard must not commit (see _note_undoing)
 
     def __init__(self, session: Any, is_dependency: bool) -> None:
         self._given, self._is_dependency = unwrap_session(session), is_dependency
@@ -66,7 +61,6 @@ class SessionTransaction(Transaction, Watcher):
         self._is_async = self._given is not self._session
         self._checkout = Checkout(self._session, self._is_async)
         self._pending_before: set[int] = set()  # the IDs of the objects that had changes before the handler
-        self._loaded: list[Any] = []  # the objects that middleware may have detached since the last write
         self._open: dict[Any, CommitWatch] = {}  # watches each connection's current transaction
         self._watched: list[Any] = []  # the connections whose events come here
         self._unconnected: list[Any] = []  # the transactions whose checkout would be the handler's first
@@ -169,7 +163,6 @@ class SessionTransaction(Transaction, Watcher):
         """
         self._stop_postponing()
         self._has_left = self._must_close = self._was_undone = self._checkout.is_cancelled = False
-        self._loaded = []
 
     def _list_pending(self) -> set[int]:
         session = self._session
@@ -198,16 +191,10 @@ class SessionTransaction(Transaction, Watcher):
     def note_statement(self, connection: Any, statement: object) -> None:
         self._is_used |= not self._has_left
         self._has_late_statement = True
-        self._is_first_write = not self._first_write and "write" in list_effects(statement)
-        if self._is_first_write:
-            self._loaded = []  # this write may save their changes
-            self._first_write = self._session.get_nested_transaction() or self._session.get_transaction()
         self._check_driver(connection)
         refuse_transaction_end(statement)
 
-    def note_result(self, connection: Any, cursor: Any) -> None:
-        if self._is_first_write and cursor.rowcount == 0:
-            self._first_write = None
+    def note_result(self, connection: Any) -> None:
         if commits := self._open.get(connection):  # SQLAlchemy 1.4 may pass a copy of the connection, which is ignored
             commits.has_statement = True
 
@@ -220,19 +207,12 @@ class SessionTransaction(Transaction, Watcher):
             connection.exec_driver_sql(SEAL)
         self._open.pop(connection, None)
 
-    def note_undoing(self, session: Any) -> None:
-        """Notices middleware that closes or rolls back the session under a running handler, as a timeout does."""
-        outer = enclosing.get()  # a server may reuse the context of an earlier request
+    def _note_undoing(self, *_: object) -> None:
+        """Notices that code beside the running handler, such as a timeout, ends its transaction or detaches objects."""
+        outer = enclosing.get()  # only the handler's own context has an open attempt
         if self._claim._hold and not (self._has_left or (outer and outer.is_open)):
-            self._was_undone |= bool(self._first_write)
-            with writes.observing():
-                changed = {identity for identity, _ in writes.find_changes(session)} - self._pending_before
-                self._was_undone |= bool(changed)
-                self._loaded += writes.list_unchanged(session)
-
-    def _forget_write(self) -> None:
-        if writes.is_rolled_back(self._session, self._first_write):
-            self._first_write = None
+            self._was_undone = True
+            self.advice = "; its session was closed or rolled back outside the handler's context, as by a timeout"
 
     def _check_driver(self, connection: Any) -> None:
         if commits := self._open.get(connection):
@@ -252,8 +232,9 @@ class SessionTransaction(Transaction, Watcher):
 
     def _forget_commit(self, transaction: Any) -> None:
         if not transaction.parent:
+            if not self._is_committed:
+                self._note_undoing()
             self._is_connected = self._may_commit = self._is_committed = False
-            self._first_write = None
 
     def watch(self, is_task_cancelled: Callable[[], bool]) -> None:
         self._checkout.is_task_cancelled = is_task_cancelled
@@ -266,9 +247,6 @@ class SessionTransaction(Transaction, Watcher):
         if self._has_left:
             return
         self._has_left = True
-        if self._loaded:
-            with writes.observing():
-                self._was_undone |= not writes.find_changes(self._session) and writes.has_detached_changes(self._loaded)
         if not self._is_used:
             self._is_used = bool(self._list_pending() - self._pending_before) or (self._has_begun and _is_failed_checkout(error))
         self._final = self._session.get_transaction()
@@ -343,12 +321,11 @@ class SessionTransaction(Transaction, Watcher):
         session, connections = self._session, list(self._open)
         if len(connections) != 1 or session.in_nested_transaction() or self._list_pending():
             return False
-        listeners = len(session.dispatch.before_commit) + len(connections[0].dispatch.commit)
-        own_listeners = 2 + writes.is_listening
-        return listeners == own_listeners and getattr(session.commit, "__func__", None) is Session.commit
+        listeners = len(session.dispatch.before_commit) + len(connections[0].dispatch.commit)  # two are the guard's
+        return listeners == 2 and getattr(session.commit, "__func__", None) is Session.commit
 
     def _note_commit(self) -> None:
-        self._is_committed = True
+        self._is_committed |= not self._session.in_nested_transaction()
 
     def _find_final_link(self) -> Link | None:
         if self._is_in_test or not has_plain_bind(self._session):
@@ -405,5 +382,5 @@ _forward_event("after_transaction_create", SessionTransaction._note_transaction)
 _forward_event("after_begin", SessionTransaction._note_connection)
 _forward_event("before_commit", SessionTransaction._record_commit)
 _forward_event("after_commit", SessionTransaction._note_commit)
-_forward_event("after_rollback", SessionTransaction._forget_write)
+_forward_event("persistent_to_detached", SessionTransaction._note_undoing)
 _forward_event("after_transaction_end", SessionTransaction._forget_commit)

@@ -12,7 +12,7 @@ from typing import Any, TypeVar, cast
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS, connections
-from django.http import HttpRequest
+from django.http import HttpRequest, HttpResponseBase
 
 from .._claims.attempt import Attempt
 from .._claims.decorators import Handler, check_handler, name_handler
@@ -32,13 +32,15 @@ from .._postgres.deadline import CLAIM_TIMEOUT
 from .._postgres.statements import to_seconds
 from ._atomic import AtomicTransaction, has_tenants
 from ._database import DjangoDatabase
-from ._middleware import Exchange, body_limits, get_session_key, guards, is_in_transaction, is_under_test, open_exchange
+from ._exchange import Exchange, body_limits, find_exchange, guards, is_in_transaction, is_under_test, open_exchange
+from ._middleware import get_session_key
 from ._requests import describe_request, read_key, read_note
 from ._responses import convert_response, describe_response
 
 View = TypeVar("View", bound=Handler)
 _MIDDLEWARE = "payonce.django.Middleware"
 _MISSING_MIDDLEWARE = f'add "{_MIDDLEWARE}" at the end of MIDDLEWARE'
+_MISSING_MARKER = 'add "payonce.django.StoreResponses" at the start of MIDDLEWARE'
 
 
 class Guard(Runner):
@@ -143,14 +145,7 @@ class Guard(Runner):
 
         `scope` identifies the caller. It is a constant, or a function of the request. Its value may be a tuple, such as (tenant, user).
         `transaction` commits the view's writes together with the response.
-        `durable_claim` makes the guard always commit a row for the claim, as `recovers` also does. Without either option, the guard may
-        hold the key with a lock in two cases: inside a TestCase, and when a transaction above READ COMMITTED is already open.
-        `key` replaces the Idempotency-Key header: a function of the request that returns the key or None.
-        `optional` lets a request without a key run unguarded.
-        `classify` decides whether a response is a success or a failure, for APIs whose status does not show that.
-        `fingerprint` sets how a retry's body is compared: "raw" (as bytes), "json" (as JSON), or by the result of a function.
-        `wait` is how long a duplicate waits for the response of the first request before it gets 409.
-        `note` is a function of the request that returns a dict: what the key is for. See reconcile.
+        The other options are those of payonce.Guard.route, but their functions must be synchronous.
         """
         require_scope(scope)
         if not isinstance(transaction, bool):
@@ -187,7 +182,7 @@ class Guard(Runner):
             request = _find_request((*args, kwargs.get("request")))
             if request is not None and request.method in SAFE_METHODS:
                 return view(*args, **kwargs)
-            exchange = _find_exchange(request)
+            exchange = _require_exchange(request)
             if exchange.running and exchange.running.is_active:
                 exchange.running.share_claim(name, options, is_transactional)
                 return view(*args, **kwargs)
@@ -195,6 +190,8 @@ class Guard(Runner):
                 attempt = exchange.started
                 drive(attempt.resume(options))
             else:
+                if not (is_transactional or exchange.departure or switch.is_on):
+                    raise ImproperlyConfigured(_MISSING_MARKER)
                 is_nested = self._using in exchange.outer_transactions
                 attempt = Attempt(options, AtomicTransaction(self._using, is_nested, request) if is_transactional else None, name)
                 exchange.guard, exchange.request, exchange.session_key = self, request, get_session_key(request)
@@ -215,6 +212,8 @@ class Guard(Runner):
                 drive(attempt.abort())
                 raise
             attempt.leave_handler(raised=False)
+            if isinstance(response, HttpResponseBase):
+                attempt.returned_status = response.status_code
             if exchange.is_direct and drive(attempt.finish(describe_response(response))):
                 raise RuntimeError("the view's transaction did not commit; the logger payonce has the reason")
             return response
@@ -268,8 +267,8 @@ def _find_request(args: Iterable[Any]) -> Any:
     raise TypeError(f"a guarded view must be given Django's or REST framework's request; for a mock, {switch.HINT}")
 
 
-def _find_exchange(request: Any) -> Exchange:
-    exchange: Exchange | None = getattr(request, "_payonce", None)
+def _require_exchange(request: Any) -> Exchange:
+    exchange = find_exchange(request)
     if exchange and ((exchange.running and exchange.running.is_active) or not exchange.is_direct):
         return exchange
     if switch.is_on:

@@ -1,133 +1,29 @@
-"""The middleware, which stores a guarded view's response, and the state that it shares with the view."""
+"""The middleware, which takes a guarded view's response."""
 
-import asyncio
-import contextvars
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass
-from typing import Any, Protocol, cast
-from weakref import WeakSet
+from typing import Any, cast
 
 from asgiref.sync import async_to_sync, iscoroutinefunction, markcoroutinefunction, sync_to_async
-from django.core import mail
 from django.core.signals import got_request_exception
 from django.db import connections
 from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponseBase
 from django.urls import get_resolver
 
-from .._claims.attempt import Attempt
-from .._claims.claim import Claim
-from .._claims.nesting import Running
+from .._claims.departure import Departure
 from .._core.errors import log
-from .._core.http import SAFE_METHODS, Response
-from .._core.private import unwrap_rest_request
+from .._core.http import SAFE_METHODS
 from .._core.threads import drive
 from ._atomic import SnapshotWatch
+from ._exchange import Exchange, body_limits, find_exchange, guards, is_test, open_exchange, outlast_client
+from ._marker import mark_outermost
 from ._requests import read_length
 from ._responses import buffer_response, convert_response, restore_answer
 
 
-class GuardHooks(Protocol):
-    """What the middleware needs from a Guard."""
-
-    _using: str
-    _has_transactions: bool
-
-    def _find_problem(self, may_connect: bool) -> str | None: ...
-
-    def _check_at_startup(self) -> None: ...
-
-    def _present(self, answer: Response, request: Any) -> Response: ...
-
-    def close(self) -> None: ...
-
-
-body_limits = {"with header": 0, "without header": 0}  # the largest body limit among all routes
-guards: WeakSet[GuardHooks] = WeakSet()
-
-
-@dataclass
-class Exchange:
-    """What the middleware and the guarded view share about one request."""
-
-    outer_transactions: set[str]
-    """The aliases of the databases that were already in a transaction when the middleware started."""
-    claim: Claim | None = None
-    running: Running | None = None
-    started: Attempt | None = None
-    attempt: Attempt | None = None
-    """The same attempt as `started`, but only while the middleware still has to finish it. Otherwise None."""
-    guard: GuardHooks | None = None
-    is_direct: bool = False
-    """True if a test has called the view without the middleware."""
-    request: Any = None
-    """The request that the view gets, which may be REST framework's."""
-    answer: Response | None = None
-    """The guard's replay, or its error such as 409. The middleware sends this even if the application changes the status or body."""
-    session_key: str | None = None
-    is_cancelled: bool = False
-    """True once Django has cancelled the request. No key may be claimed then, because its response would be lost."""
-
-
-def is_in_transaction(database: Any) -> bool:
-    return bool(database.in_atomic_block or not (database.autocommit if database.connection else database.settings_dict["AUTOCOMMIT"]))
-
-
-def open_exchange(request: Any, is_direct: bool = False) -> Exchange:
-    exchange = Exchange({db.alias for db in connections.all(initialized_only=True) if is_in_transaction(db)}, is_direct=is_direct)
-    if request is not None:
-        vars(unwrap_rest_request(request))["_payonce"] = exchange
-    return exchange
-
-
-def is_under_test() -> bool:
-    """Detects a test by mail.outbox, which both Django's test runner and pytest-django create."""
-    return hasattr(mail, "outbox")
-
-
-def get_claim(request: Any) -> Claim:
-    """Returns the claim of a guarded request, Django's or REST framework's."""
-    exchange: Exchange | None = getattr(request, "_payonce", None)
-    if not exchange or not exchange.claim:
-        raise RuntimeError("this request has no claim: only an unsafe method under @guard.route has one")
-    return exchange.claim
-
-
-async def _outlast_client(get_response: Callable[[HttpRequest], Any], request: HttpRequest) -> Any:
-    """Awaits a response under ASGI, where Django cancels the request if its client leaves.
-
-    A guarded view runs on regardless, so the cancellation would only lose the response to work that is done.
-    Holding it back takes a second task, whose context variables the caller must get as if there were only one.
-    """
-    context = contextvars.Context()
-
-    async def respond() -> Any:
-        nonlocal context
-        try:
-            return await get_response(request)
-        finally:
-            context = contextvars.copy_context()
-
-    exchange: Exchange = vars(request)["_payonce"]
-    task = asyncio.create_task(respond())
-    while not task.done():
-        try:
-            await asyncio.wait([task])
-        except asyncio.CancelledError:
-            exchange.is_cancelled = True
-            if not exchange.guard:
-                task.cancel()
-    for variable, value in context.items():
-        variable.set(value)
-    return task.result()
-
-
 class Middleware:
-    """Stores a guarded view's response after rendering and error handling.
-
-    It goes last in MIDDLEWARE, except that middleware which opens a transaction must follow it.
-    """
+    """Takes a guarded view's response after rendering and error handling. It goes last in MIDDLEWARE."""
 
     sync_capable = async_capable = True
 
@@ -135,6 +31,7 @@ class Middleware:
         self._get_response, self._is_async = get_response, iscoroutinefunction(get_response)
         if self._is_async:
             markcoroutinefunction(self)
+        mark_outermost(get_response)
         # Import the views now, so that their body limits are known and a wrong decorator order fails at startup.
         _ = get_resolver().url_patterns
         for guard in list(guards):
@@ -148,7 +45,7 @@ class Middleware:
         if not self._is_async:
             return self._serve(request)
         # A server gives each request a thread of its own. Tests share one, which a guarded request must not give up.
-        return sync_to_async(self._serve)(request) if _is_test(request) else self._serve_async(request)
+        return sync_to_async(self._serve)(request) if is_test(request) else self._serve_async(request)
 
     def _serve(self, request: HttpRequest) -> HttpResponseBase:
         exchange = open_exchange(request)
@@ -158,8 +55,7 @@ class Middleware:
             return _finish(exchange, request, response)
         finally:
             _give_up(exchange)
-            if exchange.guard and _is_test(request):
-                exchange.guard.close()  # otherwise the test runner could not drop its database
+            exchange.close_after_test(request)
 
     async def _serve_async(self, request: HttpRequest) -> Any:
         """Like _serve, but occupies no thread during the view, so that an unguarded view is not affected."""
@@ -174,7 +70,7 @@ class Middleware:
                 if exchange.attempt:
                     await sync_to_async(_give_up)(exchange)
 
-        return await _outlast_client(respond, request)
+        return await outlast_client(respond, request)
 
     def _prepare(self, request: HttpRequest) -> ExitStack:
         """Reads a small body before a parser consumes it. Returns the watches to remove after the view."""
@@ -189,12 +85,12 @@ class Middleware:
 
     def _call_view(self, request: HttpRequest) -> HttpResponseBase:
         if self._is_async:
-            return cast(HttpResponseBase, async_to_sync(_outlast_client)(self._get_response, request))
+            return cast(HttpResponseBase, async_to_sync(outlast_client)(self._get_response, request))
         return cast(HttpResponseBase, self._get_response(request))
 
     def process_exception(self, request: HttpRequest, exception: Exception) -> HttpResponseBase | None:
         """Handles errors raised after the view has returned: in rendering, outer decorators, or the commit of ATOMIC_REQUESTS."""
-        exchange: Exchange | None = getattr(request, "_payonce", None)
+        exchange = find_exchange(request)
         if exchange and exchange.answer:
             log.warning("the application raised %r after the guard had answered a request; the client gets that answer", exception)
             return convert_response(exchange.answer, exchange.request)
@@ -202,31 +98,20 @@ class Middleware:
         return None
 
 
-def _is_test(request: HttpRequest) -> bool:
-    return is_under_test() or "testserver" in (request.META.get("SERVER_NAME"), request.META.get("HTTP_HOST"))
-
-
 def _finish(exchange: Exchange, request: HttpRequest, response: HttpResponseBase) -> HttpResponseBase:
-    """Stores a guarded view's response, and returns what to send."""
+    """Stores a guarded view's response, or hands it to the marker. Returns what to send."""
     if exchange.answer:
         return restore_answer(exchange.answer, exchange.request, response)
-    if exchange.attempt and exchange.guard:
+    if exchange.attempt and (guard := exchange.guard):
         exchange.attempt.leave_handler(raised=getattr(response, "exception", False))  # REST framework sets this
         recorded = buffer_response(response)
         attempt, exchange.attempt = exchange.attempt, None
-        if other := drive(attempt.finish(recorded)):
-            response = convert_response(exchange.guard._present(other, request), exchange.request)
+        response = drive((exchange.departure or Departure()).finish(
+            attempt, recorded, lambda other: convert_response(guard._present(other, request), exchange.request),
+        )) or response
         if attempt.transaction:
             _restore_session(request, exchange.session_key)
-        elif attempt.key and any(map(_is_left_to_middleware, exchange.outer_transactions)):
-            attempt.warn_about_late_commit('put "payonce.django.Middleware" before the middleware that opens it')
     return response
-
-
-def _is_left_to_middleware(alias: str) -> bool:
-    """Reports whether an outer transaction is middleware's. With AUTOCOMMIT off, a view may have committed itself."""
-    database = connections[alias]
-    return bool(database.in_atomic_block or database.settings_dict["AUTOCOMMIT"]) and not is_under_test()
 
 
 def _give_up(exchange: Exchange) -> None:
@@ -242,9 +127,11 @@ def _abort(request: Any = None, **_: Any) -> None:
 
     The signal also covers errors that process_exception never sees, such as a view that returns None.
     """
-    exchange: Exchange | None = getattr(request, "_payonce", None)
+    exchange = find_exchange(request)
     if exchange and exchange.attempt:
         drive(exchange.attempt.abort())
+    elif exchange and exchange.claim:  # outer middleware has raised, and handler500 may send any status
+        exchange.claim.abandon()
 
 
 def get_session_key(request: Any) -> str | None:

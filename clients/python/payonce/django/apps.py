@@ -8,7 +8,7 @@ from django.conf import settings
 from django.core import checks
 from django.urls import get_resolver
 
-from ._middleware import guards
+from ._exchange import guards
 
 
 class PayonceConfig(AppConfig):

@@ -45,7 +45,7 @@ class ClientsTest(LiveServerTestCase):
         reset(guard)
 
     def tearDown(self) -> None:
-        self.assertFalse(guard._database.has_pools())
+        self.assertFalse(guard._database._pools)
 
     async def test_async_client(self) -> None:
         self.assertEqual((await AsyncClient().post("/constant/alone", headers=KEY)).status_code, 201)

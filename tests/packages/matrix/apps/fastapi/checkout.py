@@ -17,7 +17,6 @@ Charge = dict[str, str]
 
 class Purchase(BaseModel):
     order_id: str
-    use_reference: bool = False
 
 
 async def write_note(purchase: Purchase) -> dict[str, Any]:
@@ -25,8 +24,7 @@ async def write_note(purchase: Purchase) -> dict[str, Any]:
 
 
 def name_charge(purchase: Purchase, attempt: payonce.Claim | payonce.Doubt) -> dict[str, str]:
-    key = attempt.reference("charge") if purchase.use_reference else attempt.downstream_key
-    return {"order": purchase.order_id, "key": key}
+    return {"order": purchase.order_id, "key": attempt.reference("charge")}
 
 
 async def list_charges(name: dict[str, str]) -> list[Charge]:

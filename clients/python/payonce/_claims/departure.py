@@ -1,0 +1,59 @@
+"""Keeps a success unstored until it leaves the application, because middleware may still commit, and fail."""
+
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from typing import Any
+
+from .._core.errors import log
+from .._core.http import Response, is_same_ending
+from .attempt import Attempt
+
+Present = Callable[[Response], Any]
+"""Turns a response of the guard into the framework's, to be sent instead of the handler's."""
+_FAILED = (
+    "%s succeeded, but its response did not leave the application, so its key is in doubt; if the cause is middleware"
+    " that commits nothing, such as a timeout, put StoreResponses inside that middleware"
+)
+
+
+class Departure:
+    """One request's way from its guarded handler to the marker StoreResponses."""
+
+    def __init__(self) -> None:
+        self.has_failed = False
+        """True if a success was held, and will not be stored."""
+        self._held: list[tuple[Attempt, Response, Present]] = []
+        self._has_left = self._is_shut = False
+
+    async def finish(self, attempt: Attempt, given: Response | None, present: Present) -> Any:
+        """Ends the attempt, or holds its success if it has no transaction. Returns what to send instead, if any."""
+        response, result = attempt.judge(given)
+        if result != "success" or attempt.transaction or not attempt.key:
+            return (other := await attempt.end(response, result)) and present(other)
+        self._held.append((attempt, response, present))
+        self.has_failed |= self._has_left  # the handler has outlasted a timeout
+        return await self.leave() if self._is_shut else None
+
+    async def leave(self, status: int | None = None, headers: Iterable[tuple[str, str]] = ()) -> Any:
+        """Ends the held attempts, given the response that passes the marker. Returns what to send instead, if any."""
+        self._has_left, replacement = True, None
+        while held := self._take():
+            attempt, response, present = held
+            if not (status and is_same_ending(response.status, status)) or attempt.claim.abandoned:
+                self.has_failed = True  # the status is not classified, because a 429 would release the key
+                log.error(_FAILED, attempt.handler_name)
+                await attempt.end(Response(500, {}, b""), "unknown")
+            elif other := await attempt.end(response, "success"):
+                other.headers |= {name.title(): text for name, text in headers if "access-control-" in name.lower()}
+                self.has_failed, replacement = True, present(other)
+        return replacement
+
+    def shut(self) -> bool:
+        """Notes that the application inside the marker has ended. Reports whether leave has an attempt to end."""
+        self._is_shut = True
+        return bool(self._held)
+
+    def _take(self) -> tuple[Attempt, Response, Present] | None:
+        with suppress(IndexError):  # after a timeout, the handler's thread and the marker's may both come here
+            return self._held.pop()
+        return None
