@@ -24,7 +24,7 @@ type description struct {
 	compiled map[string]*jsonschema.Schema
 }
 
-func stripeDescription(t *testing.T) *description {
+func readStripeDescription(t *testing.T) any {
 	t.Helper()
 	mock, err := exec.CommandContext(t.Context(), "../../scripts/stripe-mock.sh").Output()
 	require.NoError(t, err)
@@ -38,8 +38,13 @@ func stripeDescription(t *testing.T) *description {
 	defer func() { _ = file.Close() }()
 	document, err := jsonschema.UnmarshalJSON(file)
 	require.NoError(t, err)
+	return document
+}
+
+func stripeDescription(t *testing.T) *description {
+	t.Helper()
 	d := &description{compiler: jsonschema.NewCompiler(), compiled: map[string]*jsonschema.Schema{}}
-	require.NoError(t, d.compiler.AddResource("stripe.json", nullable(document)))
+	require.NoError(t, d.compiler.AddResource("stripe.json", nullable(readStripeDescription(t))))
 	return d
 }
 

@@ -112,6 +112,19 @@ func TestLayouts(t *testing.T) {
 				"txn_2,payout,po_1,-38.54,0.00,-38.54,usd,2026-12-20 01:00\n",
 			"12-18 payment 40.00 USD net 38.54 USD", "12-20 payout -38.54 USD net -38.54 USD",
 		},
+		"Stripe adjustments": {
+			"id,Type,Source,Amount,Fee,Net,Currency,Created (UTC)\n" +
+				"txn_1,adjustment,du_1,-40.00,15.00,-55.00,usd,2026-12-18 10:00\n" +
+				"txn_2,adjustment,du_1,40.00,0.00,40.00,usd,2026-12-18 11:00\n" +
+				"txn_3,adjustment,re_1,5.00,0.00,5.00,usd,2026-12-18 12:00\n" +
+				"txn_4,adjustment,,1.00,0.00,1.00,usd,2026-12-18 13:00\n",
+			"12-18 dispute -40.00 USD net -55.00 USD", "12-18 dispute_won 40.00 USD net 40.00 USD",
+			"12-18 refund 5.00 USD net 5.00 USD", "12-18 other 1.00 USD net 1.00 USD",
+		},
+		"Stripe network costs": {
+			stripeColumns + "\ntxn_2,2026-12-02 11:00:00,usd,-1.80,0.00,-1.80,network_cost\n",
+			"12-02 fee -1.80 USD net -1.80 USD",
+		},
 		"Stripe positive payouts": {
 			"payout_id,effective_at,currency,gross,fee,reporting_category\npo_1,2026-12-18,usd,78.05,0.00,payout\npo_1,2026-12-19,usd,-78.05,0.00,payout_reversal\n",
 			"12-18 payout -78.05 USD net -78.05 USD", "12-19 payout 78.05 USD net 78.05 USD",

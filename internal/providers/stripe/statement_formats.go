@@ -79,13 +79,14 @@ func newReportFormat(
 const feeTaxColumn = "fee_details[tax]"
 
 // transactionKinds maps a row's reporting category or type, whichever the report has, to the kind of its entry
-// (docs.stripe.com/reports/balance-transaction-types).
+// (docs.stripe.com/reports/balance-transaction-types). Any other name is of the kind Other.
 var transactionKinds = map[string]statements.Kind{
 	"charge": statements.Payment, "payment": statements.Payment,
 	"charge_failure": statements.Payment, "payment_failure_refund": statements.Payment,
 	"refund": statements.Refund, "payment_refund": statements.Refund, "refund_failure": statements.Refund,
 	"dispute": statements.Dispute, "dispute_reversal": statements.DisputeWon,
 	"fee": statements.Fee, "tax": statements.Fee, "stripe_fee": statements.Fee, "tax_fee": statements.Fee,
+	"network_cost": statements.Fee, "stripe_fx_fee": statements.Fee,
 	"payout": statements.Payout, "payout_reversal": statements.Payout,
 	"payout_failure": statements.Payout, "payout_cancel": statements.Payout,
 }
@@ -97,11 +98,31 @@ var transactionSigns = map[string]int{
 	"refund": -1, "payment_refund": -1, "charge_failure": -1, "payment_failure_refund": -1,
 }
 
+// readCategory returns a row's category or type. The balance history has the type "adjustment" for several categories,
+// which the source's prefix and the amount's sign tell apart.
+func readCategory(r statements.Row, amount statements.Amount) string {
+	category := strings.ToLower(r.Text(statements.KindField))
+	if category != "adjustment" {
+		return category
+	}
+	prefix, _, _ := strings.Cut(r.Text(statements.SourceField), "_")
+	switch isDispute := prefix == "du" || prefix == "dp"; {
+	case isDispute && amount > 0:
+		return "dispute_reversal"
+	case isDispute && amount < 0:
+		return "dispute"
+	case (prefix == "re" || prefix == "pyr") && amount > 0:
+		return "refund_failure"
+	default:
+		return category
+	}
+}
+
 func readTransaction(r statements.Row, e *statements.Entry, _ *statements.Tally) error {
 	if r.Text(statements.NetField) != "" && e.Amount-e.Fee != r.Amount(statements.NetField) {
 		return i18n.Errorf(i18n.Text{"gross minus fee is not net: the row is truncated or was changed", "总额减手续费不等于净额：该行不完整或被改动"})
 	}
-	category := strings.ToLower(r.Text(statements.KindField))
+	category := readCategory(r, e.Amount)
 	if transactionSigns[category]*cmp.Compare(e.Amount, 0) < 0 {
 		return i18n.Errorf(i18n.Text{"the amount has the wrong sign for a %s: the row was changed", "金额的正负号与类别 %s 不符：该行被改动"}, category)
 	}
