@@ -14,6 +14,6 @@ func ApplyFiles(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS) er
 
 // ApplyRevision is like ApplyFiles, for a release with the given revision.
 func ApplyRevision(ctx context.Context, conn *pgx.Conn, tables, functions fs.FS, revision int) error {
-	_, err := Migrator{Conn: conn}.apply(ctx, tables, functions, revision)
+	_, err := Migrator{Conn: conn, Roles: []string{AppRole}}.apply(ctx, tables, functions, revision)
 	return err
 }

@@ -124,8 +124,6 @@ func ReadGuardVersion(ctx context.Context, conn *pgx.Conn) (version int, err err
 const hasGrants = `
 SELECT pg_catalog.has_table_privilege('payonce_app', '` + VersionTable + `', 'SELECT')
    AND pg_catalog.has_function_privilege('payonce_app', 'guard.version()', 'EXECUTE')
-   AND pg_catalog.has_schema_privilege('payonce_app', 'guard', 'USAGE')
-   AND pg_catalog.has_schema_privilege('payonce_app', 'payments', 'USAGE')
    AND NOT EXISTS (SELECT FROM pg_catalog.pg_proc AS p
                     WHERE p.pronamespace = 'payments'::pg_catalog.regnamespace
                       AND pg_catalog.strpos($1, pg_catalog.quote_literal(p.proname)) > 0

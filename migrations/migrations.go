@@ -52,13 +52,15 @@ type Migrator struct {
 	// InServer is set for a server's --auto-migrate. Its connection may lead through a transaction pooler, where it
 	// must leave no lock or setting behind.
 	InServer bool
+	// Roles are the members of AppRole that may use a database to which every role may connect. Earlier ones stay.
+	Roles []string
 	// Report, if set, is told what takes long, and what it waits for. It is called from other goroutines too.
 	Report func(message string)
 }
 
-// Apply upgrades the database and finishes the upgrade.
+// Apply upgrades the database for every member of AppRole, and finishes the upgrade. It is for disposable servers.
 func Apply(ctx context.Context, conn *pgx.Conn) error {
-	m := Migrator{Conn: conn}
+	m := Migrator{Conn: conn, Roles: []string{AppRole}}
 	if _, err := m.Upgrade(ctx); err != nil {
 		return err
 	}
@@ -338,13 +340,17 @@ func (m Migrator) upgrade(ctx context.Context, r release) (before Installed, err
 	if err != nil {
 		return before, err
 	}
+	access, err := m.planAccess(ctx)
+	if err != nil {
+		return before, err
+	}
 	if err := execAll(ctx, m.Conn, sql.Before(guardVersion, "guard", "payments")); err != nil {
 		return before, err
 	}
 	if err := migrateTables(ctx, m.Conn, before.Schema, r); err != nil {
 		return before, err
 	}
-	if err := execAll(ctx, m.Conn, install); err != nil {
+	if err := execAll(ctx, m.Conn, append([]string{install}, access...)...); err != nil {
 		return before, fmt.Errorf("install the functions: %w", err)
 	}
 	if before.Schema == 0 {

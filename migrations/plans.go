@@ -21,9 +21,9 @@ const (
  WHERE l.locktype = 'virtualxid' AND l.granted AND l.pid <> pg_catalog.pg_backend_pid() AND a.datname = pg_catalog.current_database()
    AND a.usesysid IS NOT NULL AND ($1::text[] IS NULL OR l.virtualxid = ANY ($1))`
 
-	// Any write to a schema's catalog row makes all sessions analyze their prepared statements again. This GRANT makes
+	// Any write to a schema's catalog row makes all sessions analyze their prepared statements again. This REVOKE makes
 	// such a write without changing any privilege.
-	touchSchema = "GRANT USAGE ON SCHEMA payments TO payonce_app"
+	touchSchema = "REVOKE CREATE ON SCHEMA payments FROM payonce_app"
 )
 
 // discardPlans makes PostgreSQL analyze the prepared statements of running servers again. An upgrade normally triggers

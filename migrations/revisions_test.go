@@ -92,7 +92,7 @@ func TestMigrateChecksARestoredNewerDatabase(t *testing.T) {
 	require.NoError(t, migrations.Apply(t.Context(), conn))
 	require.Empty(t, listTexts(t, conn, listLagging))
 
-	for _, privilege := range []string{"USAGE ON SCHEMA payments", "EXECUTE ON FUNCTION payments.start_charge"} {
+	for _, privilege := range []string{"EXECUTE ON FUNCTION guard.version", "EXECUTE ON FUNCTION payments.start_charge"} {
 		pgtest.RunScript(t, conn, "REVOKE "+privilege+" FROM payonce_app")
 		require.ErrorContains(t, migrations.Apply(t.Context(), conn), "role payonce_app lacks privileges", privilege)
 		pgtest.RunScript(t, conn, "GRANT "+privilege+" TO payonce_app")

@@ -17,7 +17,8 @@ import (
 
 func newMigrate() *cobra.Command {
 	var s settings
-	var purge, distribute, rollback bool
+	var purge, distribute bool
+	var migrator migrations.Migrator
 	cmd := &cobra.Command{
 		Use:   "migrate",
 		Short: "Install payonce in the database, or upgrade it to this version",
@@ -37,7 +38,7 @@ the upgrade stays in place: fix the cause and run it again (docs/scaling.md).`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
-				if err := runMigration(cmd, conn, rollback); err != nil {
+				if err := runMigration(cmd, conn, migrator); err != nil {
 					return err
 				}
 				if distribute {
@@ -55,26 +56,28 @@ the upgrade stays in place: fix the cause and run it again (docs/scaling.md).`,
 	s.databaseFlags(cmd.Flags())
 	s.merchantsFlag(cmd.Flags())
 	cmd.Flags().BoolVar(&distribute, "distribute", false, "distribute the database by merchant over its Citus workers; needs --merchants")
-	cmd.Flags().BoolVar(&rollback, "rollback", false, "replace the payment functions of a newer release")
+	cmd.Flags().BoolVar(&migrator.Rollback, "rollback", false, "replace the payment functions of a newer release")
+	cmd.Flags().StringSliceVar(&migrator.Roles, "role", nil,
+		"the server's role, a member of payonce_app; needed once, unless the database is closed to PUBLIC (docs/roles.md)")
 	cmd.Flags().BoolVar(&purge, "schedule-purge", false,
 		"let pg_cron purge expired keys from now on; an error where the database does not have it")
 	return cmd
 }
 
-func runMigration(cmd *cobra.Command, conn *pgx.Conn, rollback bool) error {
+func runMigration(cmd *cobra.Command, conn *pgx.Conn, migrator migrations.Migrator) error {
 	var printing sync.Mutex
 	report := func(message string) {
 		printing.Lock()
 		defer printing.Unlock()
 		cmd.PrintErrln(message)
 	}
-	migrator := migrations.Migrator{Conn: conn, Rollback: rollback, Report: report}
+	migrator.Conn, migrator.Report = conn, report
 	before, err := migrator.Upgrade(cmd.Context())
 	if err != nil {
 		return err
 	}
 	switch {
-	case before.IsAhead() && rollback:
+	case before.IsAhead() && migrator.Rollback:
 		report(fmt.Sprintf("rolled the payment functions back from revision %d to %d",
 			before.Revision, migrations.Own.Revision))
 	case before.IsAhead():
@@ -83,7 +86,7 @@ func runMigration(cmd *cobra.Command, conn *pgx.Conn, rollback bool) error {
 	case before.HasOlderFunctions():
 		report(fmt.Sprintf("upgraded the payment functions from revision %d to %d",
 			before.Revision, migrations.Own.Revision))
-	case rollback:
+	case migrator.Rollback:
 		report("there was nothing to roll back: the database has this release's functions")
 	}
 	if err := migrator.Finish(cmd.Context()); err != nil {

@@ -23,11 +23,11 @@ func TestMigrateGrantsWhatARestoreHasLost(t *testing.T) {
 	}
 	text, code := command(t, "", "doctor", "--database-url", db.AppURL)
 	require.Equal(t, exitFound, code)
-	require.Contains(t, text, "grants_missing")
-	_, code = command(t, "", "migrate", "--database-url", db.URL)
+	require.Contains(t, text, "role_without_grants")
+	_, code = command(t, "", "migrate", "--database-url", db.URL, "--role", "payonce_test_app")
 	require.Zero(t, code)
 	text, _ = command(t, "", "doctor", "--database-url", db.AppURL)
-	require.NotRegexp(t, "grants_|schema_hidden", text)
+	require.NotRegexp(t, "grants|schema_hidden", text)
 }
 
 // If pg_cron cannot run the purge, the schema is still migrated, and the error

@@ -177,12 +177,12 @@ var catalogue = map[Code]explanation{
 	GrantsMissing: {Problem, "The server works as a member of payonce_app. Without these privileges its requests fail.",
 		"Run `payonce migrate` as the owner: it grants them again."},
 	RoleWithoutGrants: {Warning, "A server that uses this role fails, and the doctor could not look at everything.",
-		"Run the doctor with the server's URL, or GRANT payonce_app TO the server's role. A service that uses only " +
+		"Run the doctor with the server's URL, or GRANT payonce_app TO the server's role and name it in " +
+			"`payonce migrate --role`. A service that uses only " +
 			"the guard needs no such grant, which would let it read and refund orders."},
 	ConnectOpen: {Note, "Roles belong to the whole cluster. A member of payonce_app that serves another " +
 		"database can connect to this one too, read its orders and stored responses, and cause refunds.",
-		"As the owner, GRANT CONNECT ON DATABASE to each role that works here, including those of a pooler, " +
-			"backups and monitoring. Then REVOKE CONNECT ON DATABASE from PUBLIC: docs/deploy.md#roles."},
+		"Name the roles that work here with `payonce migrate --role NAME`, or close the database: docs/roles.md."},
 	EncodingNotUTF8: {Note, "payonce sends UTF-8. Requests and provider webhooks with other than ASCII text can fail.",
 		"Remove any other client_encoding from the URL, role and database. If the server encoding differs, restore " +
 			"a dump into a database that was created with ENCODING 'UTF8' TEMPLATE template0."},

@@ -150,12 +150,12 @@ var chinese = map[Code]Translation{
 	},
 	RoleWithoutGrants: {
 		"当前角色缺少权限", "使用该角色的服务器无法工作，诊断也未能检查全部项目。",
-		"请使用服务器的 URL 运行诊断，或向服务器的角色授予 payonce_app。只使用守卫的服务不需要该授权，否则它将能读取订单并退款。",
+		"请使用服务器的 URL 运行诊断，或向服务器的角色授予 payonce_app，并在 `payonce migrate --role` 中指明它。" +
+			"只使用守卫的服务不需要该授权，否则它将能读取订单并退款。",
 	},
 	ConnectOpen: {
 		"任何角色都可以连接该数据库", "角色属于整个集群。服务于其他数据库的 payonce_app 成员也能连接该数据库，读取订单和已保存的响应，并触发退款。",
-		"请以所有者身份向在此工作的每个角色（包括连接池、备份和监控的角色）执行 GRANT CONNECT ON DATABASE，" +
-			"再对 PUBLIC 执行 REVOKE CONNECT ON DATABASE：见 docs/deploy.md#roles。",
+		"请用 `payonce migrate --role NAME` 指明在此工作的角色，或禁止其他角色连接：见 docs/roles.md。",
 	},
 	EncodingNotUTF8: {
 		"编码不是 UTF8", "payonce 发送 UTF-8。含非 ASCII 文本的请求和渠道通知可能失败。",

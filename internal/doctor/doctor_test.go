@@ -120,7 +120,6 @@ var inAnyDatabase = []proof{
 	{GuardNew, sql(`CREATE OR REPLACE FUNCTION guard.version() RETURNS int LANGUAGE sql AS 'SELECT 1000'`)},
 	{KeysUnlogged, sql(`ALTER TABLE guard.idempotency_keys SET UNLOGGED`)},
 	{GrantsMissing, sql(`REVOKE EXECUTE ON FUNCTION guard.claim FROM payonce_app`)},
-	{GrantsMissing, sql(`REVOKE USAGE ON SCHEMA guard FROM payonce_app`)},
 	{GrantsMissing, sql(`DROP FUNCTION payments.finish_attempt`)},
 	{RoleWithoutGrants, func(t *testing.T, conn *pgx.Conn) *pgx.Conn {
 		run(t, conn, `CREATE ROLE payonce_onlooker LOGIN PASSWORD 'payonce_onlooker'`)

@@ -107,7 +107,7 @@ func listCalledFunctions(p *target) []string {
 }
 
 // grantsSQL lists the given functions that a role cannot call, because they are missing or because it lacks a privilege on
-// them or on their schema.
+// them or on their schema. In an open database, payonce_app needs none on a schema: its members are admitted by name.
 const grantsSQL = `
 SELECT n.name
   FROM pg_catalog.unnest($2::pg_catalog.text[]) AS n (name)
@@ -116,7 +116,8 @@ SELECT n.name
          FROM pg_catalog.pg_proc AS p
          JOIN pg_catalog.pg_namespace AS s ON s.oid = p.pronamespace
         WHERE s.nspname || '.' || p.proname = n.name
-          AND pg_catalog.has_schema_privilege($1::pg_catalog.name, s.oid, 'USAGE')
+          AND (pg_catalog.has_schema_privilege($1::pg_catalog.name, s.oid, 'USAGE')
+               OR $1 = 'payonce_app' AND pg_catalog.has_database_privilege('public', current_database(), 'CONNECT'))
           AND pg_catalog.has_function_privilege($1::pg_catalog.name, p.oid, 'EXECUTE'))
  ORDER BY 1`
 

@@ -53,7 +53,9 @@ func releasedProgram(t *testing.T, release Release) string {
 
 func runCommand(t *testing.T, db *pgtest.DB, program string, args ...string) string {
 	t.Helper()
-	output, err := exec.CommandContext(t.Context(), program, append(args, "--database-url", db.URL)...).CombinedOutput()
+	command := exec.CommandContext(t.Context(), program, append(args, "--database-url", db.URL)...)
+	command.Env = append(command.Environ(), "PAYONCE_ROLE=payonce_app") // A test's database is open, and lacks its grants.
+	output, err := command.CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	return string(output)
 }

@@ -143,7 +143,7 @@ func (p *platform) spell(node int) string {
 
 func (p *platform) environment(node int, role string) []string {
 	shared := slices.DeleteFunc(p.shared.Environment("http://"+p.address), func(v string) bool { return strings.HasPrefix(v, "PAYONCE_STRIPE") })
-	variables := append(slices.Clip(shared), "PAYONCE_DATABASE_URL="+p.urlOf(node, role))
+	variables := append(slices.Clip(shared), "PAYONCE_DATABASE_URL="+p.urlOf(node, role), "PAYONCE_ROLE=payonce_app")
 	if len(p.shops) > 0 {
 		variables = append(variables, "PAYONCE_MERCHANTS="+filepath.Join(p.dir, "merchants.yaml"))
 	}
