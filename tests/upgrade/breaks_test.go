@@ -7,6 +7,5 @@ var intendedBreaks = []string{
 	`^sql guard\.(begin_request|finish_request|unclaim|pin_claim) `,
 	`^call \d+ .* FROM guard\.claim\('s', 'doubt', .*: claimed recovered$`, // It now needs p_recovers.
 	`^(flag|default) payonce (serve|proxy) --data-dir `,
-	`^default payonce serve --second-payment `, // Only for a new database.
 	`^http /metrics `,
 }

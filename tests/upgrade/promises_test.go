@@ -47,7 +47,9 @@ func TestPromises(t *testing.T) {
 		return isVariable && reads(name) || slices.Contains(kept, promise)
 	})
 	for _, pattern := range intendedBreaks {
-		broken = slices.DeleteFunc(broken, regexp.MustCompile(pattern).MatchString)
+		isIntended := regexp.MustCompile(pattern).MatchString
+		assert.True(t, slices.ContainsFunc(broken, isIntended), "no name shows this break: %s", pattern)
+		broken = slices.DeleteFunc(broken, isIntended)
 	}
 	require.Empty(t, broken, "programs that know the released version depend on these, which are gone or changed:\n%s",
 		strings.Join(broken, "\n"))

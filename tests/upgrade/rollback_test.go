@@ -30,6 +30,9 @@ func serveWithTheLastRelease(t *testing.T, db *pgtest.DB, firstFlags ...string) 
 	released := releasedProgram(t, lastRelease)
 	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
 	d := startDeployment(t, db, released, servertest.Build(t))
+	// The upgrade must fill such orders under traffic, or the lists at the end would lack them.
+	pgtest.RunScript(t, db.Conn(t),
+		"UPDATE payments.orders SET lane = '?', uneventful = NULL WHERE order_id LIKE 'round0%'")
 	d.upgrade()
 	d.restart(0, d.released, "--auto-migrate")
 	require.Contains(t, d.running[0].ReadLog(), "the database has a newer release")
