@@ -160,13 +160,7 @@ linters:
         path: (internal/(payments|proxy|database/localpg|demo|pspsim|rig|testkit)|tests/(guard|payments|upgrade))/
       # The test apps take each context from the request, which contextcheck cannot follow into a closure.
       - linters: [contextcheck]
-        path: (tests/packages/(conformance/(apps|released)|matrix/apps)|clients/go/internal/integration)/
-      # A checkout stays as its release's manual printed it.
-      - linters: [errcheck]
-        path: released/v[0-9.]+/go/checkout\.go$
-      - linters: [gosec]
-        path: released/v[0-9.]+/go/checkout\.go$
-        text: G104
+        path: (tests/packages/(conformance|matrix)/apps|clients/go/internal/integration)/
       # Tests use fixed weak secrets, start programs by variable paths and read files that they made.
       - linters: [gosec]
         path: _test\.go$

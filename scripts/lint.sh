@@ -7,7 +7,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # The excluded folders have their own lint.sh.
-files() { git ls-files --cached --others --exclude-standard "$@" | grep -vE '^(bench/apps|clients|tests/packages|examples/middleware|examples/fastapi-shop)/'; }
+files() { git ls-files --cached --others --exclude-standard "$@" | grep -vE '^(bench/apps|clients|tests/packages|examples/fastapi-shop)/'; }
 
 echo "shell: shellcheck"
 git grep --untracked -nE '^#!.*sh$' | sed -n 's/:1:.*//p' | xargs shellcheck

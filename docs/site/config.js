@@ -11,7 +11,7 @@ import { allowTypos, matchPrefix, tokenize } from './search.js';
 const base = (process.env.PAYONCE_SITE_BASE ?? '').replace(/\/?$/, '/');
 
 // These pages describe earlier behavior, which would hide today's in the search.
-const history = ['CHANGELOG.md', 'examples/middleware/index.md'];
+const history = ['CHANGELOG.md'];
 
 copyPages('pages');
 cpSync('node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js', 'pages/public/mermaid.js');

@@ -18,18 +18,12 @@ import (
 // Run runs a build command.
 var Run = process.Run
 
-// findSuite returns the conformance suite's folder within root, which may hold a release up to 0.8.0.
-func findSuite(root string) string {
-	const released = "clients/conformance"
-	if _, err := os.Stat(root + "/" + released + "/package.json"); err == nil {
-		return released
-	}
-	return "tests/packages/conformance"
-}
+// suiteFolder is the path of the conformance suite within a repository.
+const suiteFolder = "tests/packages/conformance"
 
 // FindPackages returns the folder with the conformance suite's installed packages. manager is "npm" or "conda".
 func FindPackages(ctx context.Context, root, manager string) (string, error) {
-	path, err := Run(ctx, root, "scripts/"+manager+"-packages.sh", findSuite(root), "path")
+	path, err := Run(ctx, root, "scripts/"+manager+"-packages.sh", suiteFolder, "path")
 	if err == nil {
 		_, err = os.Stat(path)
 	}

@@ -40,7 +40,7 @@ func buildPython(ctx context.Context, root, _, runtime string) ([]string, error)
 		server = []string{"-c", "import main, os, waitress; waitress.serve(main.app, host='127.0.0.1', " +
 			"port=os.environ['PORT'], threads=os.environ.get('POOL_SIZE', 16))"}
 	}
-	suite := root + "/" + findSuite(root)
+	suite := root + "/" + suiteFolder
 	path := []string{suite + "/" + folder, root + "/clients/python"}
 	if older != "" {
 		path = append(path, venv+"/"+older)

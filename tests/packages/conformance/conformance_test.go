@@ -155,7 +155,6 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 		{"broken response", true, checkBrokenResponse},
 		{"parallel requests", true, checkParallel},
 		{"disconnect", true, checkDisconnect},
-		{"lease extension", s.legacy, checkExtension},
 		{"released keys", isPackage, checkReleasedKeys},
 		{"U+0000 in a header", isPackage, checkZeroInHeader},
 		{"headers of other languages", s.hasTransactions(), checkForeignHeaders},
@@ -174,4 +173,4 @@ func listPlainScenarios(s *target, server *pgtest.Instance) []scenario {
 	}
 }
 
-func (s *target) hasTransactions() bool { return !s.isProxy() && !s.legacy }
+func (s *target) hasTransactions() bool { return !s.isProxy() }

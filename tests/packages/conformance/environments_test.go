@@ -16,7 +16,7 @@ const (
 )
 
 // runEnvironments repeats the transactional scenarios with a pool of one connection, behind PgBouncer, at stricter
-// isolation levels, and alongside the previous release. The argument "single" is the instance whose pool has one connection.
+// isolation levels, and alongside the previous release. single is the instance whose pool has one connection.
 func runEnvironments(t *testing.T, s, single *target) {
 	t.Run("pool of one", func(t *testing.T) { runTransactionalScenarios(t, single, s) })
 

@@ -109,16 +109,6 @@ func checkDisconnect(t *testing.T, s *target) {
 	}
 }
 
-// The fault matrix checks this for the packages and the proxy, but not for the single-file middlewares.
-func checkExtension(t *testing.T, s *target) {
-	r := newRequest("/short-lease")
-	finish := s.sendPaused(t.Context(), t, r)
-	await(t, "the lease is extended", func() bool {
-		return s.count(t, "guard.idempotency_keys WHERE key = $1 AND lease_until > locked_at + '1.6 s'", r.id) == 1
-	})
-	finish().expect(t, "201")
-}
-
 func checkOpenClaim(t *testing.T, s *target) {
 	r := newRequest("/charges")
 	unlock := s.lock(t, "SELECT guard.claim($1, $2, 'POST /charges', sha256(''))", alice, r.id)

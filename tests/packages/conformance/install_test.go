@@ -52,7 +52,7 @@ func newProject(t *testing.T) *project {
 func (p *project) publish() {
 	p.run(`git clone -q --shared --no-checkout "$ROOT" "$ORIGIN"
 		cd "$ROOT"; export GIT_DIR=$ORIGIN/.git GIT_WORK_TREE=$ROOT
-		git read-tree HEAD; git add -A clients examples/middleware
+		git read-tree HEAD; git add -A clients
 		git diff --cached --quiet || git -c user.name=test -c user.email=test@example.com commit -q --no-verify --no-gpg-sign -m Snapshot
 		git branch -f published; git symbolic-ref HEAD refs/heads/published`)
 }
@@ -73,9 +73,6 @@ func (p *project) write(name, content string) {
 	require.NoError(p.t, os.MkdirAll(filepath.Dir(path), 0o700))
 	require.NoError(p.t, os.WriteFile(path, []byte(content), 0o600))
 }
-
-// releasedPages has the checkouts that the manual of 0.7.0 printed.
-const releasedPages = "tests/packages/conformance/released/v0.7.0/pages/"
 
 // readBlock reads a Markdown page, and returns the first code block that contains the given text.
 func (p *project) readBlock(page, text string) string {

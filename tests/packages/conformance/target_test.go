@@ -36,7 +36,6 @@ service: upstream
 defaults: {scope: "header:Authorization", answer_limit: 1048576, timeout: 5m}
 routes:
   - {path: /recovering, upstream_idempotent: true, ends: {"500": in_doubt}}
-  - {path: /short-lease, lease: 1s}
   - {path: /unscoped, scope: "header:X-Account"}
 `
 
@@ -45,7 +44,6 @@ routes:
 type target struct {
 	name, runtime string
 	env           []string
-	legacy        bool
 	// pooled runs the app behind PgBouncer, at REPEATABLE READ, and with the guard in a schema of another name.
 	pooled bool
 	// tutorial is set for the apps in frameworks/. Their routes and scenarios differ from those of the apps in apps/.
@@ -159,9 +157,6 @@ func (s *target) launch(t *testing.T, build func(runtime string) []string) {
 	psp := httptest.NewServer(s.psp)
 	t.Cleanup(psp.Close)
 	s.env = append(s.env, "CLAIM_TIMEOUT=30", "SCHEMA="+s.schema, "PROVIDER="+psp.Listener.Addr().String())
-	if s.legacy {
-		s.env = append(s.env, "LEGACY=1")
-	}
 	s.command = build(s.runtime)
 	if s.isProxy() {
 		upstream := &target{command: build("go"), env: append(s.env, "UPSTREAM=1", "DATABASE_URL="+s.db.AppURL), log: s.log}

@@ -63,7 +63,6 @@ public class App {
             }
         });
         IdempotencyGuard guard = post("/charges", App::charge);
-        post("/short-lease", App::charge).lease = Duration.ofSeconds(1);
         post("/recovering", App::charge).recovers = true;
         post("/orders", App::charge).transaction = ORDERS;
         post("/held", (request, response) -> {

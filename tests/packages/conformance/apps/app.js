@@ -59,7 +59,6 @@ async function createOrder (req, res) {
 }
 
 post('/charges', charge)
-post('/short-lease', charge, { lease: 1 })
 post('/recovering', charge, { recovers: true })
 post('/waiting', charge, { wait: 60 })
 post('/waiting/briefly', charge, { wait: 0.3 })

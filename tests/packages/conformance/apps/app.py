@@ -150,7 +150,6 @@ class Order(BaseModel):
 
 
 @post("/charges")
-@post("/short-lease", lease=1)
 @post("/recovering", recovers=True)
 @post("/waiting", wait=60)
 @post("/waiting/briefly", wait=0.3)

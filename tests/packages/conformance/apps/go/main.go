@@ -44,7 +44,6 @@ func main() {
 	for path, handler := range map[string]http.HandlerFunc{"/charges": charge, "/echo": echo, "/uploads": upload, "/capture": capture, "/unscoped": capture} {
 		router.Handle(path, wrap(handler))
 	}
-	router.Handle("/short-lease", wrap(charge, guard.Lease(time.Second)))
 	router.Handle("/recovering", wrap(charge, guard.Recovers()))
 	router.Handle("/orders", wrap(charge, guard.Transaction()))
 	router.Handle("/orders/durable", wrap(charge, guard.Transaction(), guard.DurableClaim()))
