@@ -28,7 +28,7 @@ func TestACrashLosesNoAcknowledgedWrite(t *testing.T) {
 		pgtest.RunScript(t, conn, call)
 		require.NoError(t, conn.QueryRow(t.Context(), "SELECT EXISTS (SELECT FROM "+stored+")").Scan(&found))
 		require.True(t, found, call)
-		server.Cluster.Kill()
+		server.Kill()
 		server.Restart(t)
 		require.NoError(t, db.Conn(t).QueryRow(t.Context(), "SELECT EXISTS (SELECT FROM "+stored+")").Scan(&found))
 		return found
