@@ -381,9 +381,11 @@ class APITest(AppTest):
         self.assertRaises(ValueError, payonce.sql, "a; b")
 
     async def test_lifetimes_of_keys(self) -> None:
+        async def work(claim: payonce.Claim) -> None: ...
+
         self.route(key=lambda request: self.key)(lambda: None)
         await self.expect("201")
-        await self.guard.run("shop", self.key + "-run", None, AsyncMock(return_value=1))
+        await self.guard.run("shop", self.key + "-run", None, work)
         await asyncio.to_thread(self.guard.run_sync, "shop", self.key + "-run_sync", None, lambda claim: 1)
         with psycopg.connect(URL) as connection:
             payonce.once_sync(connection, "shop", self.key + "-once_sync")

@@ -19,7 +19,7 @@ from django.test import AsyncClient, override_settings
 from django.test.client import BOUNDARY, MULTIPART_CONTENT, encode_multipart
 from django.utils.deprecation import MiddlewareMixin
 from payonce._claims.key import Key
-from support import admin, count_writes
+from support import admin, count_writes, read_example
 from test_django import ViewCase, guard
 
 admin.execute("CREATE TABLE parts (write int REFERENCES writes DEFERRABLE INITIALLY DEFERRED)")
@@ -156,7 +156,8 @@ class LateCommitTest(ViewCase):
             may_finish.wait(60)
 
         self.addCleanup(lambda: timeouts.submit(connections.close_all).result())
-        for middleware, retry in (((TIMEOUT, MARKER, COMMIT, GUARD), "201 replay"), ((TIMEOUT, GUARD), IN_DOUBT)):
+        exec(read_example("shop.middleware.limit_time").replace("shop.middleware", __name__), printed := {})
+        for middleware, retry in ((printed["MIDDLEWARE"], "201 replay"), ((TIMEOUT, GUARD), IN_DOUBT)):
             self.use(*middleware)
             late_requests.clear()
             is_running, may_finish = threading.Event(), threading.Event()

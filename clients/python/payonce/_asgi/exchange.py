@@ -233,11 +233,8 @@ class Exchange:
                 self.tasks = None  # their arguments may lead back to this exchange
 
     async def _run_tasks(self) -> None:
-        """Runs the tasks, unless the handler's work may be lost.
-
-        It does not wait until the response is stored, because middleware may hold it until the tasks have run.
-        """
-        if self.tasks and not (self._is_replaced or (self._passage and self._passage.has_failed)):
+        """Does not wait until the response is stored, because middleware may hold it until the tasks have run."""
+        if self.tasks and not (self._is_replaced or (self._passage and self._passage.has_failed)):  # rows may be lost
             await self.tasks.run()
 
     async def _serve(self, app: ASGIApp, gate: asyncio.Semaphore | None) -> None:

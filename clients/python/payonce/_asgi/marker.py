@@ -4,7 +4,6 @@ import asyncio
 from contextlib import nullcontext
 from typing import Any
 
-from starlette.datastructures import Headers
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from .._claims.departure import Departure
@@ -37,9 +36,10 @@ class Passage(Departure):
 
     async def settle(self, start: Message) -> Any:
         """Calls leave with the message that starts a response, which is empty if none will pass."""
-        headers = start["headers"] = list(start.get("headers", ()))
+        start["headers"] = list(start.get("headers", ()))
+        headers = ((name.decode("latin-1"), value.decode("latin-1")) for name, value in start["headers"])
         with shield() if self._held else nullcontext():
-            other = await self.leave(start.get("status"), Headers(raw=headers).items() if self._held else ())
+            other = await self.leave(start.get("status"), headers)
         self._has_passed.set()
         return other
 
