@@ -39,13 +39,13 @@ func (t *transaction) trackRows(ctx context.Context, query func(context.Context)
 	t.mayBeBusy = true
 	// Once the handler has returned, nobody reads the rows of its own goroutine.
 	if slices.ContainsFunc(goroutine.ListMarks[*Claim](), func(claim *Claim) bool { return claim.attempt.tx == t }) {
-		if rows := query(ctx); rows != nil {
+		if rows := query(ctx); rows != nil { //nolint:rowserrcheck // their reader does
 			t.closers = append(t.closers, rows.Close)
 		}
 		return
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	rows := query(ctx)
+	rows := query(ctx) //nolint:rowserrcheck // their reader does
 	if rows == nil {
 		cancel()
 		return

@@ -48,7 +48,7 @@ func (t *SQLTx) ExecContext(ctx context.Context, query string, args ...any) (res
 func (t *SQLTx) QueryContext(ctx context.Context, query string, args ...any) (rows *sql.Rows, err error) {
 	err = t.level.use(ctx, query, func() (err error) {
 		t.level.tx.trackRows(ctx, func(ctx context.Context) *sql.Rows {
-			rows, err = t.conn.QueryContext(ctx, query, args...) //nolint:rowserrcheck,sqlclosecheck // the caller does
+			rows, err = t.conn.QueryContext(ctx, query, args...) //nolint:sqlclosecheck // the caller closes them
 			return rows
 		})
 		return err

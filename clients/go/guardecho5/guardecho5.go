@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
-// StoreResponses is guard.StoreResponses as Echo middleware. Register it before any middleware that commits, and after
-// any timeout. If middleware inside it returns an error after a success, the key is in doubt.
+// StoreResponses is guard.StoreResponses as Echo middleware. Register it before any middleware that commits.
+// If middleware inside it returns an error after a success, the key is in doubt.
 func StoreResponses(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c *echo.Context) error {
 		response, request := c.Response(), c.Request()

@@ -11,8 +11,8 @@ import (
 // watchingKey names the watchingWriter in the Gin context of a request whose success is held.
 const watchingKey = "payonce.watching"
 
-// StoreResponses is guard.StoreResponses as Gin middleware. Register it before any middleware that commits, and after
-// any timeout. If middleware inside it calls c.Error after a success, the key is in doubt.
+// StoreResponses is guard.StoreResponses as Gin middleware. Register it before any middleware that commits.
+// If middleware inside it calls c.Error after a success, the key is in doubt.
 func StoreResponses(c *gin.Context) {
 	outer, request := c.Writer, c.Request
 	err := guard.StoreAfter(eagerWriter{outer}, request, func(w http.ResponseWriter, r *http.Request) error {

@@ -158,7 +158,7 @@ const selectOrder = "SELECT order_id FROM orders WHERE order_id = $1"
 // openers run a query for an order, and leave its rows open until read is called.
 var openers = map[string]func(context.Context, *guard.SQLTx, string) (read func() error){
 	"Query": func(ctx context.Context, tx *guard.SQLTx, id string) func() error {
-		rows := must(tx.QueryContext(ctx, selectOrder, id)) //nolint:rowserrcheck // the returned function does
+		rows := must(tx.QueryContext(ctx, selectOrder, id))
 		return func() error {
 			defer func() { _ = rows.Close() }()
 			if !rows.Next() {

@@ -164,14 +164,14 @@ func TestMarkerAroundAFramework(t *testing.T) {
 
 func TestHandlerOutlastsItsTimeout(t *testing.T) {
 	// begin sends a request that times out once its handler runs. finish lets that handler succeed.
-	begin := func(f *fixture, inside func(http.Handler) http.Handler, options ...guard.Option) (finish func()) {
+	begin := func(f *fixture, route func(http.HandlerFunc) http.Handler, options ...guard.Option) (finish func()) {
 		timedOut, timeOut := context.WithCancel(f.t.Context())
 		resume, ended := make(chan struct{}), make(chan struct{})
-		slow := inside(f.guard.Middleware(alice, options...)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		slow := route(func(w http.ResponseWriter, r *http.Request) {
 			timeOut()
 			<-resume
 			f.charge(w, r)
-		})))
+		})
 		limited := http.TimeoutHandler(follow(slow, func(http.ResponseWriter, *http.Request) { close(ended) }), time.Hour, "")
 		f.expect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			guard.StoreResponses(limited).ServeHTTP(w, r.WithContext(timedOut))
@@ -182,19 +182,35 @@ func TestHandlerOutlastsItsTimeout(t *testing.T) {
 			<-ended
 		}
 	}
-	unmarked := func(next http.Handler) http.Handler { return next }
-	run(t, "marker inside", func(f *fixture) {
-		begin(f, guard.StoreResponses)()
-		f.expect(f.serve(f.refuse), 1, "201 replay")
-	})
+	unmarked := func(f *fixture, options ...guard.Option) func(http.HandlerFunc) http.Handler {
+		return func(handler http.HandlerFunc) http.Handler { return f.guard.Middleware(alice, options...)(handler) }
+	}
+	for name, route := range map[string]func(*fixture, http.HandlerFunc) http.Handler{
+		"net/http": func(f *fixture, handler http.HandlerFunc) http.Handler { return f.wrap(handler) },
+		"Gin": func(f *fixture, handler http.HandlerFunc) http.Handler {
+			router, scope := gin.New(), func(*gin.Context) string { return "alice" }
+			router.POST("/", guardgin.StoreResponses, guardgin.Middleware(f.guard, scope), gin.WrapF(handler))
+			return router
+		},
+		"Echo": func(f *fixture, handler http.HandlerFunc) http.Handler {
+			e, scope := echo.New(), func(echo.Context) string { return "alice" }
+			e.POST("/", echo.WrapHandler(handler), guardecho.StoreResponses, guardecho.Middleware(f.guard, scope))
+			return e
+		},
+	} {
+		run(t, "marker inside/"+name, func(f *fixture) {
+			begin(f, func(handler http.HandlerFunc) http.Handler { return route(f, handler) })()
+			f.expect(f.serve(f.refuse), 1, "201 replay")
+		})
+	}
 	run(t, "marker outside", func(f *fixture) {
 		log := f.captureLog()
-		begin(f, unmarked)()
+		begin(f, unmarked(f))()
 		f.expect(f.serve(f.refuse), 1, inDoubt)
 		f.expectLog(log, 1, "put StoreResponses inside it")
 	})
 	run(t, "marker outside, with Recovers", func(f *fixture) {
-		begin(f, unmarked, guard.Recovers())()
+		begin(f, unmarked(f, guard.Recovers()), guard.Recovers())()
 		f.expect(f.serve(func(ctx context.Context) error {
 			if !guard.FromContext(ctx).Recovered {
 				f.administer(insertOrder, f.key)
@@ -234,7 +250,10 @@ func TestRedirects(t *testing.T) {
 		defer server.Close()
 		request := must(http.NewRequestWithContext(f.t.Context(), http.MethodPost, server.URL+"/orders", nil))
 		request.Header.Set("Idempotency-Key", f.key)
-		response := must(server.Client().Do(request))
+		response, err := server.Client().Do(request)
+		if err != nil {
+			f.t.Fatal(err)
+		}
 		if f.check(response.Body.Close()); response.StatusCode != http.StatusCreated {
 			f.t.Errorf("got %s", response.Status)
 		}
