@@ -41,8 +41,9 @@ func main() {
 
 // transact runs next in a transaction. After a failure, it returns the status in On-Failure, or else the error.
 func transact(r *http.Request, next func(*http.Request) error) (failure int, err error) {
-	err = pgx.BeginFunc(r.Context(), pool, func(tx pgx.Tx) error {
-		return next(r.WithContext(context.WithValue(r.Context(), txKey{}, tx)))
+	ctx := r.Context()
+	err = pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
+		return next(r.WithContext(context.WithValue(ctx, txKey{}, tx)))
 	})
 	if status, invalid := strconv.Atoi(r.Header.Get("On-Failure")); err != nil && invalid == nil {
 		return status, nil
