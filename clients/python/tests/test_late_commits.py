@@ -1,6 +1,7 @@
 """What a retry gets when ASGI middleware commits, fails or times out after the handler has charged."""
 
 import asyncio
+import functools
 import gc
 import threading
 from collections.abc import Callable
@@ -248,6 +249,42 @@ class RedirectTest(MiddlewareCase):
                 self.assertIn(("location", "/thanks"), self.headers)
             await self.serve(commit, result=HTTPException(status))
             await self.expect(str(status), f"{status} replay", writes=1)
+
+    async def test_redirect_to_another_place_leaves_the_key_in_doubt(self) -> None:
+        async def redirect(db: Session, response: Response) -> Response:
+            return RedirectResponse("/error", 303)
+
+        await self.serve(redirect, result=RedirectResponse("/thanks", 303))
+        await self.expect("303", IN_DOUBT, writes=0)
+
+    async def test_decorator_that_replaces_plain_data_leaves_the_key_in_doubt(self) -> None:
+        for status in (303, 401, 402, 429):
+            await self.restart()
+            guarded = self.guard.route(scope="shop")(lambda: self.mails.append(1))
+
+            @self.app.post("/", status_code=201)
+            @functools.wraps(guarded)
+            def fail_after(guarded: Any = guarded, status: int = status, **values: Any) -> None:
+                guarded(**values)
+                raise HTTPException(status)
+
+            with self.assertLogs("payonce", "ERROR") as logs:
+                await self.expect(str(status), IN_DOUBT)
+            self.assertIn(f"made its response a {status}", "".join(logs.output))
+            self.assertEqual(self.mails, [1])
+
+    async def test_status_of_plain_data_is_the_handlers_own(self) -> None:
+        def decline(response: Response) -> None:
+            response.status_code = 402
+
+        for status, handler, options in (
+            (402, decline, {}),
+            (303, lambda: "/thanks", {"response_class": RedirectResponse, "status_code": 303}),
+            (307, lambda: "/thanks", {"response_class": RedirectResponse}),
+        ):
+            await self.restart()
+            self.app.post("/", **options)(self.guard.route(scope="shop")(handler))
+            await self.expect(str(status), f"{status} replay")
 
     async def test_statuses_that_deny_any_effect_release_the_key(self) -> None:
         for status in (401, 425, 429):

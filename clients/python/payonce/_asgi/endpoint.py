@@ -12,7 +12,7 @@ from typing import Any
 from starlette.background import BackgroundTasks
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
-from starlette.responses import Response
+from starlette.responses import RedirectResponse, Response
 
 from .._claims.attempt import enclosing
 from .._claims.claim import Claim
@@ -66,6 +66,13 @@ def _is_routed(args: Sequence[Any], context: object) -> bool:
     scope = args[-1].scope if args and isinstance(args[-1], Request) else {}
     is_nested = (outer := _running.get()) and outer.is_active and outer.claim is scope.get("idempotency_claim")
     return bool(context) or not (is_nested or {"endpoint", "payonce"}.isdisjoint(scope))
+
+
+def _find_status(route: Any) -> int:
+    """Returns the status with which a FastAPI route sends plain data."""
+    kind = getattr(route, "response_class", None)
+    is_redirect = isinstance(kind, type) and issubclass(kind, RedirectResponse)
+    return getattr(route, "status_code", None) or (307 if is_redirect else 200)
 
 
 class Endpoint:
@@ -162,7 +169,9 @@ class Endpoint:
         if attempt:
             attempt.leave_handler(raised=False)
             if isinstance(result, Response):
-                attempt.returned_status = result.status_code
+                attempt.returned = result.status_code, result.headers.get("location")
+            elif given:
+                attempt.returned = context["response"].status_code or _find_status(request.scope.get("route")), None
         if isinstance(result, Response) and result.background not in (None, tasks):
             tasks.tasks, result.background = [result.background], None
         if tasks.tasks:

@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator
 from inspect import Parameter, Signature
 from typing import Any
 
-from fastapi import BackgroundTasks, Depends, Header, Request
+from fastapi import BackgroundTasks, Depends, Header, Request, Response
 
 from .._claims.openapi import HEADER, PROBLEM_NAME, build_problem_schema, describe_key, describe_operation
 from .._claims.options import Options
@@ -43,7 +43,7 @@ def build_signature(
                     exchange.attempt.leave_handler(raised=True)
             raise
 
-    needs = [_declare("request", Request), _declare("tasks", BackgroundTasks)]
+    needs = [_declare("request", Request), _declare("response", Response), _declare("tasks", BackgroundTasks)]
     if not options.key:  # declare the header as optional, so that a missing key gets the guard's 400 instead of FastAPI's 422
         needs.append(_declare("idempotency_key", str, Header(None, alias=HEADER, description=describe_key(options))))
     collector = collect_and_watch if is_transactional else collect

@@ -40,8 +40,8 @@ class Attempt:
         self.key: Key | None = None
         """None until the key is claimed."""
         self.raised = self.is_open = False
-        self.returned_status = 500
-        """The handler's own status, if it has returned a response object."""
+        self.returned: tuple[int, str | None] = (500, None)
+        """The status and Location of what the handler has returned, as far as they are known."""
         self.omits_body = False
         """If true, the key is completed without storing the body, as for a response over the size limit."""
         self._options, self.handler_name, self._accept_encoding = options, handler_name, ""
@@ -186,9 +186,12 @@ class Attempt:
             return "unknown"
         if self.claim.released:
             return "no_effect"
-        given = self.returned_status
-        if response and given < 400 and not (self.transaction or is_same_ending(given, response.status)):
-            return "unknown"  # code between the handler and the guard has failed, perhaps in its commit
+        if response and self.returned[0] < 400 and not (self.transaction or is_same_ending(*self.returned, response)):
+            if self.key:  # code between the handler and the guard has failed, perhaps in its commit
+                message = "%s succeeded, but other code made its response a %d, so its key is in doubt; if that is"
+                message += " intended, let the guarded function return that response"
+                log.error(message, self.handler_name, response.status)
+            return "unknown"
         try:
             result = self._options.classify(response) if response and self._options.classify else None
             if result is not None and result not in get_args(Result):

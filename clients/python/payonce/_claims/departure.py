@@ -5,7 +5,7 @@ from contextlib import suppress
 from typing import Any
 
 from .._core.errors import log
-from .._core.http import Response, is_same_ending
+from .._core.http import Response, is_same_ending, join_headers
 from .attempt import Attempt
 
 Present = Callable[[Response], Any]
@@ -36,15 +36,17 @@ class Departure:
 
     async def leave(self, status: int | None = None, headers: Iterable[tuple[str, str]] = ()) -> Any:
         """Ends the held attempts, given the response that passes the marker. Returns what to send instead, if any."""
-        self._has_left, replacement = True, None
+        self._has_left, replacement, sent = True, None, None
         while held := self._take():
             attempt, response, present = held
-            if not (status and is_same_ending(response.status, status)) or attempt.claim.abandoned:
+            sent = sent or Response(status or 500, join_headers(headers), b"")
+            is_kept = status and is_same_ending(response.status, response.headers.get("location"), sent)
+            if not is_kept or attempt.claim.abandoned:
                 self.has_failed = True  # the status is not classified, because a 429 would release the key
                 log.error(_FAILED, attempt.handler_name)
                 await attempt.end(Response(500, {}, b""), "unknown")
             elif other := await attempt.end(response, "success"):
-                other.headers |= {name.title(): text for name, text in headers if "access-control-" in name.lower()}
+                other.headers |= {key.title(): sent.headers[key] for key in sent.headers if "access-control-" in key}
                 self.has_failed, replacement = True, present(other)
         return replacement
 

@@ -85,9 +85,11 @@ def build_problem(name: str, cause: Exception | None = None) -> Problem:
     return Problem(problem["status"], headers, body, name, cause)
 
 
-def is_same_ending(given: int, sent: int) -> bool:
-    """Reports whether the status `sent` still tells the client of a success that a handler gave the status `given`."""
-    return sent == given or sent < (300 if given < 300 else 400)
+def is_same_ending(given: int, location: str | None, sent: Response) -> bool:
+    """Reports whether `sent` still tells the client of a success with the status `given` and, if known, a location."""
+    if 300 <= sent.status < 400:
+        return 300 <= given < 400 and location in (None, sent.headers.get("location"))
+    return sent.status < 300 or sent.status == given
 
 
 def is_navigation(headers: Mapping[str, str]) -> bool:

@@ -213,7 +213,7 @@ class Guard(Runner):
                 raise
             attempt.leave_handler(raised=False)
             if isinstance(response, HttpResponseBase):
-                attempt.returned_status = response.status_code
+                attempt.returned = response.status_code, response.get("Location")
             if exchange.is_direct and drive(attempt.finish(describe_response(response))):
                 raise RuntimeError("the view's transaction did not commit; the logger payonce has the reason")
             return response
