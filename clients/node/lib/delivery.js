@@ -4,16 +4,26 @@
 /** @import { Response } from 'express' */
 /** @import { Captured } from './capture' */
 /** @import { Progress } from './route' */
+/** @typedef {{ status: number, location?: unknown }} Ending */
 
 const { Capture } = require('./capture')
 const { findExit, isWrapped } = require('./exit')
 const { sendBody } = require('./response')
 
+/** @type {(status: number) => boolean} */
+const isRedirect = (status) => status >= 300 && status < 400
+
 /**
- * Whether a response that had a successful status still reports that success. A redirect in place of a 2xx does not.
- * @type {(before: number, after: number) => boolean}
+ * Whether a successful response still reports that success. A redirect to another place does not.
+ * @type {(before: Ending, after: Ending) => boolean}
  */
-const isKept = (before, after) => after === before || after < 300 || (after < 400 && before >= 300 && before < 400)
+const isKept = (before, after) => isRedirect(after.status)
+  ? isRedirect(before.status) && (before.location === undefined || String(before.location) === String(after.location))
+  : after.status < 300 || after.status === before.status
+
+/** @type {(response: Captured) => Ending} */
+const readEnding = ({ status, headers }) =>
+  ({ status, location: isRedirect(status) ? [...headers].find(([name]) => /^location$/i.test(name))?.[1] : undefined })
 
 /**
  * Whether the guard will see the response leave. Without an exit, it does only if no middleware can delay the response.
@@ -59,8 +69,8 @@ class Delivery {
    * Whether the handler gave a success, and a hook, an interceptor or a wrapper replaced it before the guard got it.
    * @param {Progress} progress
    */
-  wasReplaced ({ status }) {
-    return status !== undefined && status < 400 && !this.#hasLeft && !isKept(status, this.#held?.status ?? 500)
+  wasReplaced ({ status = 500, location }) {
+    return status < 400 && !this.#hasLeft && !(this.#held && isKept({ status, location }, readEnding(this.#held)))
   }
 
   /**
@@ -70,10 +80,13 @@ class Delivery {
   async passOut (progress) {
     const [res, exit, success] = [this.#res, this.#exit, this.#held]
     if (!exit || !success || !this.#mustPassOut || this.#hasLeft) return true
+    const given = readEnding(success)
     let isFailing = false
     try {
       this.#inner.flush(success, () => {
-        const onEnd = () => { isFailing = progress.failed || !isKept(success.status, res.statusCode) }
+        const onEnd = () => {
+          isFailing = progress.failed || !isKept(given, { status: res.statusCode, location: res.getHeader('location') })
+        }
         this.#outer = new Capture(res, onEnd, exit.outlet)
         res.end(success.body)
       })
@@ -83,7 +96,7 @@ class Delivery {
       return false
     }
     const left = this.#held = await this.#outer?.response ?? null
-    if (!left || !isKept(success.status, left.status)) return false
+    if (!left || !isKept(given, readEnding(left))) return false
     // Middleware may report its failure after the head was written, and the client must not get that head's success.
     this.isBroken = isFailing && !progress.failed
     return !isFailing

@@ -29,7 +29,8 @@ function addExit (res) {
       : (/** @type {unknown[]} */ ...args) => Object.getPrototypeOf(res)[name].apply(res, args)
     res[name] = (/** @type {unknown[]} */ ...args) => outlet[name].apply(res, args)
   }
-  res[EXIT] = { outlet, seen: { writeHead: res.writeHead, end: res.end, json: res.json, send: res.send } }
+  const { writeHead, end, json, send, redirect } = res
+  res[EXIT] = { outlet, seen: { writeHead, end, json, send, redirect } }
 }
 
 /** @type {(res: ServerResponse) => Exit | undefined} */
@@ -37,7 +38,7 @@ const findExit = (res) => Reflect.get(res, EXIT)
 
 /**
  * Whether middleware inside the exit has wrapped a method. Without an exit, all middleware counts.
- * @type {(res: ServerResponse, name: 'writeHead' | 'end' | 'json' | 'send') => boolean}
+ * @type {(res: ServerResponse, name: 'writeHead' | 'end' | 'json' | 'send' | 'redirect') => boolean}
  */
 const isWrapped = (res, name) => Object.hasOwn(res, name) && Reflect.get(res, name) !== findExit(res)?.seen[name]
 

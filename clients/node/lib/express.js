@@ -37,18 +37,42 @@ function watchRoutes (req, progress) {
 }
 
 /**
- * Notes the handler's own status if earlier middleware has wrapped res.json or res.send. Such a wrapper gets the
- * response before the guard does.
+ * Returns the status and the Location that Express would send for these arguments of res.redirect.
+ * @type {(res: Response, args: unknown[]) => Partial<Progress>}
+ */
+function readRedirect (res, args) {
+  const url = args.find((argument) => typeof argument === 'string')
+  /** @type {Partial<Progress>} */
+  const redirect = { status: args.find((argument) => typeof argument === 'number') ?? 302 }
+  // res.location encodes the URL. It is called on a stand-in, so that the response does not change.
+  const set = (/** @type {string} */ name, /** @type {string} */ text) => { redirect.location = text }
+  if (url) res.location.call({ req: res.req, set }, url)
+  return redirect
+}
+
+/**
+ * Notes the handler's own status at each wrapper that gets the response before the guard does. Middleware after the
+ * guard has yet to install its wrappers, so a setter waits for them.
  * @type {(res: Response, progress: Progress) => void}
  */
 function watchStatus (res, progress) {
-  for (const name of /** @type {const} */ (['json', 'send'])) {
-    if (!isWrapped(res, name)) continue
-    const wrapper = res[name]
-    res[name] = (...args) => {
-      if (!progress.failed) progress.status ??= res.statusCode
+  for (const name of /** @type {const} */ (['json', 'send', 'redirect', 'end'])) {
+    /** @type {(wrapper: Function | undefined) => Function | undefined} */
+    const watch = (wrapper) => wrapper && ((/** @type {unknown[]} */ ...args) => {
+      if (!progress.failed && progress.status === undefined) {
+        const current = { status: res.statusCode, location: res.getHeader('location') }
+        Object.assign(progress, name === 'redirect' ? readRedirect(res, args) : current)
+      }
       return wrapper.apply(res, args)
-    }
+    })
+    /** @type {Function | undefined} */
+    let own = Object.hasOwn(res, name) ? res[name] : undefined
+    if (name !== 'end' && isWrapped(res, name)) own = watch(own) // res.end is now the guard's
+    Object.defineProperty(res, name, {
+      configurable: true,
+      get: () => own ?? Object.getPrototypeOf(res)[name],
+      set: (wrapper) => { own = watch(wrapper) }
+    })
   }
 }
 

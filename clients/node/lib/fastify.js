@@ -22,7 +22,10 @@ subscribeOnce('tracing:fastify.request.handler:start', ({ reply }) => {
   reply.send = (/** @type {unknown} */ payload) => {
     if (payload instanceof Error) noteFailure(reply)
     const isResponse = Object.prototype.toString.call(payload) === '[object Response]'
-    if (!progress.failed) progress.status ??= isResponse ? /** @type {Response} */ (payload).status : reply.statusCode
+    if (!progress.failed && progress.status === undefined) {
+      progress.status = isResponse ? /** @type {Response} */ (payload).status : reply.statusCode
+      progress.location = isResponse ? undefined : reply.getHeader('location')
+    }
     return send.call(reply, payload)
   }
 })

@@ -16,6 +16,7 @@
  * @property {boolean} failed It threw before it responded.
  * @property {boolean} isRouted A route has matched. Otherwise the response is the router's own.
  * @property {number} [status] Its own status, if other code may change that before the guard gets the response.
+ * @property {unknown} [location] The Location that went with that status, if it is known.
  */
 /**
  * run starts the handler. It is not called if the guard sends its own response. watch keeps a Progress up to date.

@@ -114,6 +114,38 @@ describe('middleware before the guard', () => {
   })
 })
 
+for (const name of ['end', 'json', 'send']) {
+  test(`middleware after the guard leaves the key in doubt if it replaces a success in res.${name}`, async (t) => {
+    captureLog(t)
+    for (const status of [303, 401, 402, 429]) {
+      const handler = t.mock.fn(create)
+      const send = await serve(t, guarded(), replaceWith(status, name), handler)
+      assert.deepEqual([await sendTwice(send), handler.mock.callCount()], [[`${status}`, DOUBT], 1])
+    }
+    const pass = delay((res, proceed) => proceed(), name)
+    assert.deepEqual(await sendTwice(await serve(t, guarded(), pass, create)), ['201', '201 replay'])
+    const decline = (req, res) => res.status(402).json({})
+    assert.deepEqual(await sendTwice(await serve(t, guarded(), pass, decline)), ['402', '402 replay'])
+  })
+}
+
+for (const name of ['end', 'redirect']) {
+  test(`a redirect is stored only if a wrapper of res.${name} lets it lead to the same place`, async (t) => {
+    captureLog(t)
+    const thank = (req, res) => res.redirect(303, '/thank you')
+    const fail = (respond) => delay((res, proceed) => res.statusCode === 409 ? proceed() : respond(res), name)
+    const cases = [
+      [delay((res, proceed) => proceed(), name), '303', '303 replay'],
+      [fail((res) => res.redirect(303, '/error')), '303', DOUBT],
+      [fail((res) => res.sendStatus(429)), '429', DOUBT]
+    ]
+    for (const [middleware, ...expected] of cases) {
+      assert.deepEqual(await sendTwice(await serve(t, middleware, guarded(), thank)), expected)
+      assert.deepEqual(await sendTwice(await serve(t, guarded(), middleware, thank)), expected)
+    }
+  })
+}
+
 describe('compression, CORS and sessions', () => {
   const start = (t, handler, options) => serve(t, cors(), compression(), addSession(), guarded(options), handler)
 
