@@ -8,7 +8,7 @@ import (
 
 // hold hands a success to the request's marker, which stores it later. Until then, the lease is renewed.
 func (a *Attempt) hold(stored record) {
-	a.stored, a.earlierHeader = stored, a.w.Header().Clone()
+	a.stored, a.first, a.earlierHeader = stored, readHead(stored.status, a.header), a.w.Header().Clone()
 	if a.isHeld = a.marker.add(a); !a.isHeld {
 		a.closeInDoubt()
 	}
@@ -49,14 +49,14 @@ func (a *Attempt) Watch() http.ResponseWriter {
 	if !a.isHeld {
 		return nil
 	}
-	return &watcher{ResponseWriter: a.w, marker: a.marker, status: a.stored.status}
+	return &watcher{ResponseWriter: a.w, marker: a.marker, first: a.first}
 }
 
 // watcher takes a second response straight to the marker, because a compressor on the way has begun the first one.
 type watcher struct {
 	http.ResponseWriter
 	marker *marker
-	status int
+	first  head
 	// A second response either replaces the held one, or is dropped.
 	isReplacing, isDropping bool
 }
@@ -64,7 +64,7 @@ type watcher struct {
 func (w *watcher) WriteHeader(status int) {
 	m := w.marker
 	m.mu.Lock()
-	if !w.isReplacing && replaces(w.status, status) {
+	if !w.isReplacing && readHead(status, w.Header()).replaces(w.first) {
 		m.Status, m.Body, m.isReplaced, m.isMuted, w.isReplacing = status, nil, true, true, true
 	}
 	w.isDropping = m.Status != 0

@@ -68,10 +68,21 @@ type passage struct {
 	isMuted bool
 }
 
-// replaces reports whether a response with the status first has become a failure or a redirect.
-func replaces(first, then int) bool {
-	return then != first && (then >= http.StatusBadRequest ||
-		then >= http.StatusMultipleChoices && first < http.StatusMultipleChoices)
+// head is the part of a response that tells its client how the request ended.
+type head struct {
+	status   int
+	location string
+}
+
+func readHead(status int, header http.Header) head { return head{status, header.Get("Location")} }
+
+// replaces reports whether h is a failure, or a redirect to another place, instead of the response first.
+func (h head) replaces(first head) bool {
+	if h.status >= http.StatusBadRequest {
+		return h.status != first.status
+	}
+	return h.status >= http.StatusMultipleChoices &&
+		(first.status < http.StatusMultipleChoices || h.location != first.location)
 }
 
 // add takes over an attempt that has succeeded. It returns false if the request has already left the marker.
@@ -106,7 +117,7 @@ func (m *marker) WriteHeader(status int) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if !m.isReplaced && replaces(m.Status, status) {
+	if !m.isReplaced && readHead(status, m.w.Header()).replaces(readHead(m.Status, m.Response.Header)) {
 		m.Status, m.Body, m.isReplaced = status, nil, true
 		m.isMuted = m.Response.Header.Get("Content-Encoding") != ""
 	}
@@ -151,8 +162,9 @@ func (m *marker) leave(hasPanicked, hasError bool) {
 	if got.attempts == nil {
 		return
 	}
-	isChanged := got.isReplaced ||
-		slices.ContainsFunc(got.attempts, func(a *Attempt) bool { return replaces(a.stored.status, got.Status) })
+	isChanged := got.isReplaced || slices.ContainsFunc(got.attempts, func(a *Attempt) bool {
+		return readHead(got.Status, got.Header).replaces(a.first)
+	})
 	var refused *Attempt
 	var instead *outcome
 	for _, a := range got.attempts {

@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
-	"runtime/debug"
 	"time"
 )
 
@@ -29,7 +28,8 @@ type Attempt struct {
 	failed, responded bool
 	// wasCancelled means that the guard cancelled the handler's context (see cancelIfOrphaned).
 	wasCancelled bool
-	// isReplaced means that a second status has replaced a success before End.
+	// first is how the handler's response began. isReplaced means that a second one has replaced it before End.
+	first      head
 	isReplaced bool
 
 	// marker is the innermost StoreResponses of a route without a transaction. Only under guardtest can it be missing.
@@ -45,7 +45,9 @@ type Attempt struct {
 // leaves the key in doubt: that is how middleware reports a failed commit.
 func (a *Attempt) WriteHeader(status int) {
 	isOpen := a.route.connect == nil && a.status != 0 && a.status < http.StatusBadRequest && !a.isReplaced
-	if isOpen && replaces(a.status, status) {
+	if next := readHead(status, a.header); a.status == 0 {
+		a.first = next
+	} else if isOpen && next.replaces(a.first) {
 		a.status, a.body, a.isReplaced = 0, nil, true
 		a.header.Del("Content-Length")
 	}
@@ -53,8 +55,8 @@ func (a *Attempt) WriteHeader(status int) {
 }
 
 // Run calls the handler with a request that carries the claim, and returns its error. After an
-// error or a panic, the framework's error handler may still write a response before End. An error after a complete
-// success on a route without a transaction is only logged.
+// error or a panic, the framework's error handler may still write a response before End. Either one cancels a success
+// that is already written, because it may be the failed commit of middleware after the guard.
 func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	work, cancel := keepDeadline(a.incoming.Context())
 	defer cancel()
@@ -65,11 +67,7 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 	}
 	returned := false
 	defer func() {
-		switch {
-		case returned:
-		case a.isComplete() && a.tx == nil:
-			slog.ErrorContext(a.ctx, "payonce: a handler panicked after its response", "panic", recover(), "stack", string(debug.Stack()))
-		default:
+		if !returned {
 			a.failed = true
 			a.reset()
 		}
@@ -81,17 +79,15 @@ func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
 		}
 		err = handler(r)
 	})
-	returned, a.responded = true, a.status != 0
-	a.failed = err != nil && (a.tx != nil || !a.isComplete())
+	returned, a.responded, a.failed = true, a.status != 0, err != nil
 	if err == nil && a.status == 0 && errors.Is(work.Err(), context.DeadlineExceeded) {
 		a.WriteHeader(http.StatusGatewayTimeout) // instead of the default 200
 	}
-	if err != nil && !a.failed && a.status < http.StatusBadRequest {
-		slog.ErrorContext(a.ctx, "payonce: a handler failed after its response", a.label, "error", err)
-		return nil
-	}
 	return err
 }
+
+// IsFinal reports whether the handler has written a complete response that no commit of the guard can still undo.
+func (a *Attempt) IsFinal() bool { return a.tx == nil && a.isComplete() }
 
 // End records the handler's response and sends it. If the response cannot be accepted, for example after a takeover,
 // End sends a replay or an error response in its place. If the handler failed without writing anything, End sends
@@ -113,7 +109,8 @@ func (a *Attempt) End() {
 	if response.Status == 0 || a.failed && isSuccess(result, response.Status) {
 		if !a.failed || a.responded {
 			slog.ErrorContext(a.ctx, "payonce: a handler wrote no response, or failed after a successful one; "+
-				"in Gin and Echo use guardgin and guardecho, and declare an empty 200 with guard.AllowEmpty")
+				"in Gin and Echo use guardgin and guardecho, declare an empty 200 with guard.AllowEmpty, "+
+				"and log a harmless error instead of reporting it")
 			instead = &outcome{name: "failed"}
 		}
 		response = Response{Status: http.StatusInternalServerError}

@@ -66,7 +66,7 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 		if attempt == nil {
 			return
 		}
-		w, request, earlierErrors := &writer{ResponseWriter: c.Writer, attempt: attempt}, c.Request, len(c.Errors)
+		w, request, earlierErrors := &writer{ResponseWriter: c.Writer, attempt: attempt, c: c}, c.Request, len(c.Errors)
 		hasNewError := func() bool { return len(c.Errors) > earlierErrors }
 		end := func() {
 			w.flushStatus()
@@ -101,14 +101,14 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 			c.Request = r
 			c.Set(guard.ClaimKey, guard.Of(r))
 			c.Next()
-			if hasNewError() {
+			// A handler may note a harmless error and then respond. An error after the response may be a failed commit.
+			if hasNewError() && (len(c.Errors) > w.errorsBefore || !attempt.IsFinal()) {
 				return c.Errors.Last()
 			}
 			succeeded = true
 			w.flushStatus()
 			return nil
 		})
-		c.Abort() // After a recovered panic that followed a complete response, the rest of the chain must not run.
 		earlierErrors = len(c.Errors)
 		if err != nil && !recorded && !w.Written() {
 			slog.WarnContext(request.Context(), "payonce: the response to c.Error cannot be stored; register guardgin.Record just before the error middleware")
@@ -127,7 +127,10 @@ func (finishedWriter) WriteString(part string) (int, error) { return len(part), 
 type writer struct {
 	gin.ResponseWriter
 	attempt *guard.Attempt
+	c       *gin.Context
 	status  int
+	// errorsBefore counts the errors that c had when the response began.
+	errorsBefore int
 }
 
 func (w *writer) flushStatus() {
@@ -138,8 +141,14 @@ func (w *writer) flushStatus() {
 
 func (w *writer) Header() http.Header { return w.attempt.Header() }
 func (w *writer) Written() bool       { return w.attempt.Response().Status != 0 }
-func (w *writer) WriteHeaderNow()     { w.attempt.WriteHeader(w.Status()) }
 func (w *writer) Flush()              { w.WriteHeaderNow() }
+
+func (w *writer) WriteHeaderNow() {
+	if !w.Written() {
+		w.errorsBefore = len(w.c.Errors)
+		w.attempt.WriteHeader(w.Status())
+	}
+}
 
 // Unwrap lets http.ResponseController set deadlines.
 func (w *writer) Unwrap() http.ResponseWriter { return w.attempt }

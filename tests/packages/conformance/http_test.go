@@ -190,7 +190,14 @@ func checkLimits(t *testing.T, s *target) {
 }
 
 func checkLateError(t *testing.T, s *target) {
-	s.expect(t, newRequest("/charges", `"then":"fail"`, `"padding":5000`), "201", "201 replay")
+	r := newRequest("/charges", `"then":"fail"`, `"padding":5000`)
+	if !strings.HasPrefix(s.runtime, "go") {
+		s.expect(t, r, "201", "201 replay")
+		return
+	}
+	// Go's guard cannot tell this error from the failed commit of middleware that follows the guard.
+	s.send(t.Context(), r).expect(t, "0", "500", "500 internal_error")
+	s.sendWhileHeld(t.Context(), r).expect(t, "409 outcome_unknown")
 }
 
 func checkBrokenResponse(t *testing.T, s *target) {

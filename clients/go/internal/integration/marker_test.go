@@ -97,6 +97,21 @@ func TestReplacedSuccessIsInDoubt(t *testing.T) {
 		f.expect(guard.StoreResponses(follow(f.guardCharge(), crash)), 1, "disconnected")
 		f.expect(f.serve(f.refuse), 1, inDoubt)
 	})
+	run(t, "panic after the guard", func(f *fixture) {
+		crash := func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
+		f.expect(f.wrap(follow(http.HandlerFunc(f.charge), crash)), 1, "disconnected")
+		f.expect(f.serve(f.refuse), 1, inDoubt)
+	})
+	redirect := func(location string) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, location, http.StatusSeeOther) }
+	}
+	run(t, "another redirect/before the guard", func(f *fixture) {
+		f.expect(guard.StoreResponses(follow(f.guard.Middleware(alice)(redirect("/thanks")), redirect("/error"))), 0, "303")
+		f.expect(f.serve(f.refuse), 0, inDoubt)
+	})
+	run(t, "another redirect/after the guard", func(f *fixture) {
+		f.expect(f.wrap(follow(redirect("/thanks"), redirect("/error"))), 0, "303", inDoubt)
+	})
 	run(t, "compressed", func(f *fixture) {
 		f.expect(guard.StoreResponses(compress(follow(f.guardCharge(), failWith(500)))), 1, "500", inDoubt)
 	})
@@ -134,6 +149,18 @@ func TestMarkerAroundAFramework(t *testing.T) {
 	run(t, "Gin's default response", func(f *fixture) {
 		f.expect(guardGin(f, renderUnlessWritten), 1, "201", "201 replay")
 	})
+	guardGinBefore := func(f *fixture, middleware gin.HandlerFunc) http.Handler {
+		router, scope := gin.New(), func(*gin.Context) string { return "alice" }
+		router.POST("/", guardgin.Middleware(f.guard, scope), middleware, gin.WrapF(f.charge))
+		return guard.StoreResponses(router)
+	}
+	run(t, "Gin's error after the guard", func(f *fixture) {
+		fail := func(c *gin.Context) { c.Next(); _ = c.Error(errDeclined) }
+		f.expect(guardGinBefore(f, fail), 1, "500 internal_error", inDoubt)
+	})
+	run(t, "Gin's error before the response", func(f *fixture) {
+		f.expect(guardGinBefore(f, func(c *gin.Context) { _ = c.Error(errDeclined) }), 1, "201", "201 replay")
+	})
 	guardEcho := func(f *fixture, afterHandler, afterGuard func(echo.Context) error) http.Handler {
 		e := echo.New()
 		e.POST("/", func(c echo.Context) error {
@@ -151,7 +178,9 @@ func TestMarkerAroundAFramework(t *testing.T) {
 	}
 	pass, fail := func(echo.Context) error { return nil }, func(echo.Context) error { return errDeclined }
 	run(t, "Echo's error", func(f *fixture) { f.expect(guardEcho(f, pass, fail), 1, "500", inDoubt) })
-	run(t, "the handler's own error", func(f *fixture) { f.expect(guardEcho(f, fail, pass), 1, "201", "201 replay") })
+	run(t, "Echo's error after the guard", func(f *fixture) {
+		f.expect(guardEcho(f, fail, pass), 1, "500 internal_error", inDoubt)
+	})
 	run(t, "Echo's default response", func(f *fixture) {
 		f.expect(guardEcho(f, pass, func(c echo.Context) error {
 			if c.Response().Committed {
