@@ -118,8 +118,9 @@ func (w *world) loseRefusal(t *testing.T) {
 	requireTally(refunded, buyers...)
 }
 
-// A status query reports the payment before Alipay's webhook does. Only the prefix shows that the payment is ours.
-func (w *world) omitPassback(*testing.T) {
+// A status query reports the payment before Alipay's webhook does. A prefix does not prove that the payment is ours,
+// so staff decide about its refund.
+func (w *world) omitPassback(t *testing.T) {
 	w.simulator.SetWalletRules(pspsim.WalletRules{OmitPassback: true})
 	defer w.simulator.SetWalletRules(pspsim.WalletRules{})
 	w.gate.fake("notify", http.StatusServiceUnavailable, "")
@@ -130,6 +131,10 @@ func (w *world) omitPassback(*testing.T) {
 	b.tryToPay(b.offer)
 	w.work()
 	b.awaitInOrder(`"paid_charge_id"`)
+	w.settle()
+	requireTally(paidOnly, b)
+	b.awaitInOrder(`"payment_status":"under_review"`)
+	require.Equal(t, http.StatusCreated, b.refund(b.amount).Status)
 	w.settle()
 	requireTally(refunded, b)
 }
