@@ -98,7 +98,7 @@ type Rule struct {
 	// again.
 	UpstreamIdempotent bool `yaml:"upstream_idempotent"`
 	// Ends overrides what happens to the idempotency key after each result of the upstream. The map is indexed by a
-	// status ("500"), a status class ("5xx"), "cut" for a broken connection, or "timeout".
+	// status ("500" or "409 with Retry-After"), a status class ("5xx"), "cut" for a broken connection, or "timeout".
 	Ends map[string]Action `yaml:"ends"`
 }
 
@@ -143,8 +143,8 @@ func newConfig() Config {
 // them again, and a scope that callers or services share replays one's response to another.
 var ErrScopeUnset = errors.New("a routes file must set service, a name for the upstream, and defaults.scope, which " +
 	"identifies a caller in each of its retries; see docs/proxy.md#choosing-a-scope. If this proxy has run without " +
-	"one of them, keep its stored keys with {service: upstream, defaults: {scope: 'header:Authorization'}}, and then " +
-	"see docs/proxy.md#changing-the-scope")
+	"one of them, keep its stored keys: change no setting that it has, and add only what it lacks of " +
+	"{service: upstream, defaults: {scope: 'header:Authorization'}}. Then see docs/proxy.md#changing-the-scope")
 
 // ParseConfig parses a routes file. The error for an unknown setting or an invalid value includes its line.
 func ParseConfig(file []byte) (Config, error) {

@@ -36,6 +36,9 @@ const (
 	timeout = "timeout"
 )
 
+// withRetryAfter follows a status in the name of a result, and limits it to responses with that header.
+const withRetryAfter = " with Retry-After"
+
 // end pairs a kind of upstream response, such as 429 or 5xx, with the default action for its key.
 type end struct {
 	name    string
@@ -57,7 +60,7 @@ var ends = []end{
 	{"3xx", class(3), Store},
 	{"4xx", class(4), Store},
 	{"500", is(http.StatusInternalServerError), Store},
-	{"503 with Retry-After", isBusy, Release},
+	{"503" + withRetryAfter, isBusy, Release},
 	{"5xx", class(5), InDoubt},
 }
 
@@ -76,11 +79,16 @@ func isBusy(status int, header http.Header) bool {
 	return status == http.StatusServiceUnavailable && header.Get("Retry-After") != ""
 }
 
-// classifyResponse returns the action for a complete response. It prefers the route's setting for the exact status,
-// then the route's setting for the status class, then the default in ends. A status outside 200 to 599 leaves the key
-// in doubt.
+// classifyResponse returns the action for a complete response. It prefers the route's most specific setting, and then
+// the default in ends. A status outside 200 to 599 leaves the key in doubt.
 func (r *Rule) classifyResponse(status int, header http.Header) Action {
-	for _, name := range []string{strconv.Itoa(status), strconv.Itoa(status/100) + "xx"} {
+	exact := strconv.Itoa(status)
+	if header.Get("Retry-After") != "" {
+		if action, ok := r.Ends[exact+withRetryAfter]; ok {
+			return action
+		}
+	}
+	for _, name := range []string{exact, strconv.Itoa(status/100) + "xx"} {
 		if action, ok := r.Ends[name]; ok {
 			return action
 		}
@@ -104,7 +112,7 @@ func (r *Rule) classifyFailure(name string) Action {
 	return brokenEnds[name]
 }
 
-var statusPattern = regexp.MustCompile(`^[2-5](xx|[0-9][0-9])$`)
+var statusPattern = regexp.MustCompile(`^[2-5](xx|[0-9][0-9](` + withRetryAfter + `)?)$`)
 
 func checkEnd(name string, action Action) error {
 	if statusPattern.MatchString(name) {

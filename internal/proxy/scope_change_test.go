@@ -31,13 +31,17 @@ func readPrintedRoutes(t *testing.T, title string) (files []string) {
 	return files
 }
 
-// newCountingService numbers its responses. With the key "lost", it breaks the connection after the work.
+// newCountingService numbers its responses. After the work, it breaks the connection for the key "lost", and
+// responds with 409 for the key "conflict".
 func newCountingService(t *testing.T) (string, *atomic.Int32) {
 	runs := new(atomic.Int32)
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		run := runs.Add(1)
-		if r.Header.Get("Idempotency-Key") == "lost" {
+		switch r.Header.Get("Idempotency-Key") {
+		case "lost":
 			panic(http.ErrAbortHandler)
+		case "conflict":
+			w.WriteHeader(http.StatusConflict)
 		}
 		_, _ = fmt.Fprint(w, "run ", run)
 	}))
@@ -110,9 +114,15 @@ func TestScopeIsChangedAsPrinted(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "paid true", outer.payAs("ann", "old", "lost"))
 
+	// The service's own 409 is stored under the new scope, like any other response.
+	for _, token := range []string{"old", "new"} {
+		require.Equal(t, "409 ", outer.payAs("ann", token, "conflict"))
+		require.EqualValues(t, 4, runs.Load())
+	}
+
 	after := s.startAnother(service, regexp.MustCompile(`(?m)^ *ends:.*$`).ReplaceAllString(files[1], ""))
 	for key, want := range map[string]string{"early": "run 1 true", "meanwhile": "run 3 true", "lost": "paid true"} {
 		require.Equal(t, want, after.payAs("ann", "newest", key))
 	}
-	require.EqualValues(t, 3, runs.Load())
+	require.EqualValues(t, 4, runs.Load())
 }
