@@ -109,6 +109,10 @@ PAYONCE_DATABASE_URL_FILE. Choose --json, --csv or --format on the command line.
 	root.AddCommand(newVersion())
 	root.SetVersionTemplate("payonce {{.Version}}\n")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		var unknown *pflag.NotExistError
+		if errors.As(err, &unknown) && unknown.GetSpecifiedName() == "data-dir" {
+			return fmt.Errorf("%w. %s", err, privateDatabaseAdvice)
+		}
 		return fmt.Errorf("%w (see %s --help)", err, cmd.CommandPath())
 	})
 	explainInput(root)

@@ -31,8 +31,10 @@ func translateDatabaseURLs(flags *pflag.FlagSet) error {
 }
 
 // errNoDatabase stops a real server without a URL. In a private database, no other server would see its keys.
-var errNoDatabase = errors.New("--database-url (PAYONCE_DATABASE_URL) is needed. Only `payonce dev` starts a " +
-	"private database; to keep using one, see docs/operations.md#leaving-a-private-database")
+var errNoDatabase = errors.New("--database-url (PAYONCE_DATABASE_URL) is needed. " + privateDatabaseAdvice)
+
+const privateDatabaseAdvice = "Only `payonce dev` starts a private database; to keep using one, see " +
+	"docs/operations.md#leaving-a-private-database"
 
 // openDatabase returns the URL of a server's database, and a function that stops what was started for it.
 func (s *settings) openDatabase(ctx context.Context, log *slog.Logger) (string, func(), error) {

@@ -70,7 +70,8 @@ func TestMistakesGetAdvice(t *testing.T) {
 		"Use the newer one":                               proxy("http://"+freeport.Closed(), newer.URL),
 		"the guard is missing or too old":                 proxy("http://"+freeport.Closed(), empty.AppURL),
 		"--upstream must be http://HOST or https://HOST":  proxy("127.0.0.1:9000", empty.URL),
-		"keep its stored keys with {service: upstream":    {"proxy", "--upstream", "http://" + freeport.Closed()},
+		"add only what it lacks of {service: upstream":    {"proxy", "--upstream", "http://" + freeport.Closed()},
+		"docs/operations.md#leaving-a-private-database":   {"serve", "--data-dir", ".payonce"},
 	} {
 		text, code := command(t, "", args...)
 		require.Equal(t, exitFailed, code)

@@ -16,6 +16,7 @@ func TestACopiedRoutesFileIsRejectedWithItsCause(t *testing.T) {
 		"service: shop\ndefaults:\n\tguard: required\n": "line 3 is indented with a tab: use plain spaces",
 		"```yaml\nservice: shop\n```\n":                 "line 1 is a Markdown fence",
 		"service：shop\n":                                "line 1 has the character ：",
+		"a\x00:\x00 \x00b\x00\n\x00":                    "save the file as UTF-8",
 		"\u200bservice: shop\n":                         "line 1 has an invisible character (U+200B)",
 	} {
 		_, err := proxy.ParseConfig([]byte(content))

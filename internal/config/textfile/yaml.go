@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"bytes"
 	"fmt"
 	"regexp"
 	"strings"
@@ -16,6 +17,9 @@ var (
 // ExplainYAML adds the likely cause to a YAML parser's error. It looks for characters that come from copying a web
 // page or typing with a Chinese input method, such as a non-breaking space. Most of them are invisible in an editor.
 func ExplainYAML(text []byte, err error) error {
+	if bytes.ContainsRune(text, 0) {
+		return fmt.Errorf("%w: save the file as UTF-8", err)
+	}
 	n := 0
 	for line := range strings.Lines(string(text)) {
 		n++
