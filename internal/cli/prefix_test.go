@@ -152,7 +152,9 @@ func TestAListedMerchantChoosesItsPrefixOnce(t *testing.T) {
 	s.mustServe(list("tea")...)
 	require.Equal(t, "tea100102", s.showCode("alipay", "100102"))
 	s.expectNoStart("set it to tea", list("")...)
-	s.addCopy().expectNoStart("this copy's original", list("tea")...)
+	staging := s.addCopy()
+	staging.expectNoStart("this copy's original", list("tea")...)
+	staging.expectNoStart("this copy's original", list("tea2")...)
 }
 
 // The policies are those that 0.11.0 stores without flags, and with the flags of its checklist.
@@ -195,7 +197,9 @@ func TestSystemsOnOneAccountKeepTheirPayments(t *testing.T) {
 	second, staging := first.addNeighbour(), first.addCopy()
 	second.mustServe("--number-prefix", "b2")
 	staging.expectNoStart("Does any other system")
-	staging.expectNoStart("this copy's original", "--number-prefix", "a1")
+	for _, prefix := range []string{"a1", "A", "a12"} {
+		staging.expectNoStart("the prefix a1 of this copy's original", "--number-prefix", prefix)
+	}
 	staging.mustServe("--number-prefix", "c3")
 	staging.mustServe()
 
@@ -228,7 +232,7 @@ func TestAPrefixNeverProvesAPayment(t *testing.T) {
 	ours.mustServe("--number-prefix", "live")
 	theirs, staging := ours.addNeighbour(), ours.addCopy()
 	theirs.mustServe("--number-prefix", "live")
-	staging.mustServe("--number-prefix", "l") // Its order ive7002 gets our reference too.
+	staging.mustServe("--number-prefix", "none") // Its order live7002 gets our reference too.
 
 	for _, order := range []string{"7001", "7002", "7003"} {
 		ours.showCode("alipay", order)
@@ -236,12 +240,12 @@ func TestAPrefixNeverProvesAPayment(t *testing.T) {
 			UPDATE payments.orders SET cancelled_at = cancelled_at - interval '2 seconds'`) // Alipay reports whole seconds.
 	}
 	theirs.control("/buyer", "alipay", theirs.showCode("alipay", "7001"), pay)
-	staging.control("/buyer", "alipay", staging.showCode("alipay", "ive7002"), pay)
+	staging.control("/buyer", "alipay", staging.showCode("alipay", "live7002"), pay)
 	ours.control("/payments", "alipay", "live7003", foreignAmount)
 	for _, s := range []*shop{ours, theirs, staging} {
 		s.queryUntil("SELECT bool_and(status = 'succeeded') FROM payments.movements WHERE kind = 'charge'")
 	}
 	require.Equal(t, "7001:closed 7002:closed 7003:closed"+strings.Repeat(" unverified_payment", 3), ours.summarize())
-	require.Equal(t, "7001:paid ive7002:paid", theirs.summarize()+" "+staging.summarize())
+	require.Equal(t, "7001:paid live7002:paid", theirs.summarize()+" "+staging.summarize())
 	require.Zero(t, ours.countLedger("refund"))
 }

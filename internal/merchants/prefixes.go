@@ -24,11 +24,17 @@ type prefixUse struct{ merchant, prefix string }
 // prefixes lists, for each provider account, the merchants that use it and their reference prefixes.
 type prefixes map[accountID][]prefixUse
 
-// add records that a merchant uses an account. Two merchants on one account could send the same reference if one's
-// prefix starts with the other's, as with "shop" and "shop2". add returns an error in that case.
+// PrefixesOverlap reports whether two systems on one account could send the same reference. They could if one's prefix
+// starts with the other's, as with "shop" and "shop2".
+func PrefixesOverlap(a, b string) bool {
+	n := min(len(a), len(b))
+	return strings.EqualFold(a[:n], b[:n])
+}
+
+// add records that a merchant uses an account, unless its prefix overlaps with that of another user.
 func (p prefixes) add(account accountID, use prefixUse) error {
 	for _, other := range p[account] {
-		if n := min(len(use.prefix), len(other.prefix)); strings.EqualFold(use.prefix[:n], other.prefix[:n]) {
+		if PrefixesOverlap(use.prefix, other.prefix) {
 			return fmt.Errorf("this account is shared with %s, so each needs a number_prefix, and neither may start with the other: found %q and %q",
 				other.merchant, use.prefix, other.prefix)
 		}

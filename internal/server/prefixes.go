@@ -1,10 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/payments"
@@ -33,7 +33,7 @@ func choosePrefixes(stored payments.StoredPolicy, set merchants.Set) (map[string
 		}
 		sendsIDs := (name != "" || len(set) == 1) && slices.ContainsFunc(account.Providers, takesReferences)
 		earlier, isChosen := chosen[name]
-		original, isCopy := stored.OriginalPrefixes[name]
+		original, overlaps := findOverlap(stored.OriginalPrefixes, name, account.NumberPrefix)
 		// A database with orders keeps its prefix, even one that a new database could not have.
 		mayBeInUse := stored.HasOrders && (!stored.Recorded || earlier == account.NumberPrefix)
 		switch {
@@ -46,13 +46,26 @@ func choosePrefixes(stored payments.StoredPolicy, set merchants.Set) (map[string
 			continue
 		case earlier != "" && earlier != account.NumberPrefix && stored.HasOrders:
 			return nil, fmt.Errorf("%s cannot change once there are orders: set it to %s", setting, earlier)
-		case isCopy && sendsIDs && strings.EqualFold(original, account.NumberPrefix):
-			return nil, fmt.Errorf("%s is that of this copy's original, so both would send the same references: "+
-				"choose another one", setting)
+		case overlaps && sendsIDs:
+			return nil, fmt.Errorf("%s could give the same references as the prefix %s of this copy's original: "+
+				"choose another one, so that neither starts with the other", setting, cmp.Or(original, payments.NoPrefix))
 		}
 		chosen[name] = account.NumberPrefix
 	}
 	return chosen, nil
+}
+
+// findOverlap returns a prefix of a copy's original that overlaps with the prefix of the named merchant. No prefix can
+// keep clear of an empty one, so an empty prefix only counts if that merchant has it in both databases.
+func findOverlap(originals map[string]string, name, prefix string) (string, bool) {
+	for _, merchant := range slices.Sorted(maps.Keys(originals)) {
+		original := originals[merchant]
+		isComparable := original != "" && prefix != "" || original == prefix && merchant == name
+		if isComparable && merchants.PrefixesOverlap(original, prefix) {
+			return original, true
+		}
+	}
+	return "", false
 }
 
 func takesReferences(provider psp.Provider) bool { return provider.Numbers("").Max > 0 }
