@@ -169,7 +169,10 @@ func unpackZip(file io.ReaderAt, size int64, limits *budget) ([]part, error) {
 		return nil, errManyParts
 	}
 	if err != nil {
-		return nil, i18n.Errorf(i18n.Text{"open the zip: %w", "无法打开 zip 文件：%w"}, err)
+		return nil, i18n.Errorf(i18n.Text{
+			"the archive or workbook is truncated or damaged: download it again (%w)",
+			"压缩包或工作簿不完整或已损坏：请重新下载（%w）",
+		}, err)
 	}
 	metered.left = math.MaxInt64
 	// The declared sizes can be trusted, because package zip fails on a member that exceeds

@@ -315,7 +315,7 @@ func TestRejected(t *testing.T) {
 	t.Parallel()
 	for _, refused := range []struct{ content, says string }{
 		{"", "empty"},
-		{"PK\x03\x04", "zip"},
+		{"PK\x03\x04", "truncated or damaged: download it again"},
 		{"name,price\ntea,5\n", "unknown statement format"},
 		{"\xd0\xcf\x11\xe0\xa1\xb1", "workbook"},
 		{`{"object": "list"}`, "download the report as CSV"},
