@@ -2,6 +2,7 @@ package cli
 
 import (
 	"net/http"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -28,6 +29,8 @@ func TestServeRejectsThePublicKey(t *testing.T) {
 }
 
 func TestOnlyDevStartsADatabase(t *testing.T) {
+	routes, err := filepath.Abs("testdata/routes.yaml")
+	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	t.Setenv("PAYONCE_STRIPE_SECRET_KEY", "sk_test_a")
 	t.Setenv("PAYONCE_STRIPE_WEBHOOK_SECRET", "whsec_a")
@@ -36,7 +39,7 @@ func TestOnlyDevStartsADatabase(t *testing.T) {
 	require.Contains(t, text, errNoDatabase.Error())
 	require.NoDirExists(t, ".payonce")
 
-	_, err := (&shop{t: t, db: new(pgtest.DB)}).proxy()
+	_, err = (&shop{t: t, db: new(pgtest.DB)}).proxy("--routes", routes)
 	require.ErrorIs(t, err, errNoDatabase)
 }
 

@@ -119,19 +119,19 @@ func TestTheNextMigratorFinishesAnIndexBuild(t *testing.T) {
 		require.Error(t, migrate.Wait())
 	}
 
-	kill(start("building the index orders_lanes", waits))
+	kill(start("building the index outbox_undelivered", waits))
 	require.Equal(t, []string{"index_building note"}, examine(t, db, program))
 	pgtest.RunScript(t, conn, `SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_progress_create_index
 		WHERE datname = current_database()`)
 	require.Equal(t, []string{"index_missing warning"}, examine(t, db, program))
-	require.Subset(t, readUnusableIndexes(t, conn), []string{"orders_lanes (invalid)", "movements_listed"})
+	require.Subset(t, readUnusableIndexes(t, conn), []string{"outbox_undelivered (invalid)", "orders_lanes"})
 
-	interrupted := start("building the index orders_lanes", waits)
+	interrupted := start("building the index outbox_undelivered", waits)
 	require.NoError(t, interrupted.Process.Signal(os.Interrupt))
 	require.Error(t, interrupted.Wait())
 	awaitText(t, func() string { return strings.Join(examine(t, db, program), " ") }, "index_missing")
 
-	kill(start("building the index orders_lanes", waits))
+	kill(start("building the index outbox_undelivered", waits))
 	next := start("waiting for another process, which builds indexes", waits)
 	pgtest.RunScript(t, report, "COMMIT")
 	require.NoError(t, next.Wait())
