@@ -405,8 +405,9 @@ func start(t *testing.T, target string) server {
 	require.NoError(t, err)
 	here, err := filepath.Abs(rulesFile)
 	require.NoError(t, err)
-	config := strings.NewReplacer("15s", "1s", "[alerts.yaml]", "["+strconv.Quote(here)+"]", "127.0.0.1:8080", target).
+	config := strings.NewReplacer("15s", "1s", "[alerts.yaml]", "["+strconv.Quote(here)+"]", "127.0.0.1:9464", target).
 		Replace(string(text))
+	require.Contains(t, config, target, "Prometheus must scrape the test's own server")
 	folder := t.TempDir()
 	file := filepath.Join(folder, "prometheus.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(config), 0o600))

@@ -173,6 +173,7 @@ func newStaffDesk(t *testing.T) *staffDesk {
 	s := parseServerFlags(t)
 	set, err := s.loadMerchants(d.db.URL)
 	require.NoError(t, err)
+	s.config.AutoRefund = false // Staff then get a case for an extra payment.
 	served, _ := servertest.New(t, d.db.AppURL, set[""].Providers, s.config, slog.New(slog.DiscardHandler))
 	const password = "a password of tests"
 	pages, err := served.NewConsole(t.Context(), d.db.Pool(t), console.Access{Password: password})

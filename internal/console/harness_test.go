@@ -75,7 +75,9 @@ func setupSimulated(t *testing.T, access console.Access, db *pgtest.DB, options 
 	all, err := providers.Configured(keys.Configure(sim.URL, address), http.DefaultClient)
 	require.NoError(t, err)
 	log := slog.New(slog.NewTextHandler(&locked{out: h.log}, nil))
-	served, _ := servertest.New(t, db.AppURL, all, server.DefaultConfig(), log)
+	config := server.DefaultConfig()
+	config.AutoRefund = false // Staff then get a case for an extra payment.
+	served, _ := servertest.New(t, db.AppURL, all, config, log)
 	pages, err := served.NewConsole(ctx, db.Pool(t), access)
 	require.NoError(t, err)
 	serving := http.NewServeMux()

@@ -71,7 +71,7 @@ func serve(t *testing.T, program string) *running {
 	r.simulator = servertest.StartSimulator(t, nowhere)
 	r.env = append(r.simulator.Environment(nowhere), "PAYONCE_DATABASE_URL="+db.AppURL)
 	r.Server = servertest.Start(t, demoenv.ServerOptions{
-		Binary: program, Args: []string{"serve", "--number-prefix", "none"},
+		Binary: program, Args: []string{"serve", "--number-prefix", "none", "--second-payment", "case"},
 		Environment: append(r.env, "PAYONCE_CONSOLE_PASSWORD="+password, "PAYONCE_CONSOLE_DATABASE_URL="+db.URL),
 	})
 	t.Cleanup(func() { require.NoError(t, r.Stop()) })
