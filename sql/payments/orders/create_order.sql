@@ -28,7 +28,7 @@ SET lock_timeout = '250ms'
 AS $function$
 DECLARE
     -- Clients send the end of the year 9999 to mean "never". This time has a four-digit year in every time zone.
-    c_last  CONSTANT timestamptz := '9999-12-31 00:00+00';
+    c_last  CONSTANT timestamptz := timestamptz '9999-12-31 00:00+00';
     v_until timestamptz := CASE WHEN p_expires_at > c_last THEN c_last ELSE p_expires_at END;
     v_scope text := coalesce(p_scope, p_merchant);
     v_claim guard.result;
