@@ -15,7 +15,7 @@
 --   counts_as_repaid  sum_repayments counts the case's amount, which only a statement shows.
 --   holds_refusal     The case leaves open whether the buyer has the money, so a refused order is not refunded
 --                     automatically (decide_refusal).
---   may_owe           While the case is open, the buyer may be owed money that the movements do not show.
+--   may_owe           While the case is open, the movements may not show who has the buyer's money.
 --   unproven          The buyer may have made the payment for this order, but nothing proves it. During a recovery
 --                     window, the open case can block a direct debit for the order (may_repeat_lost_debit).
 --   awaits_charge     The case is resolved once its payment is stored as a succeeded charge.
@@ -88,7 +88,7 @@ BEGIN
             -- The database has a refund that no statement lists.
             ('missing_refund', '{may_owe}'),
             -- The statement has a chargeback.
-            ('disputed', '{counts_as_repaid}'),
+            ('disputed', '{counts_as_repaid, may_owe}'),
             -- The statement reverses a payment that succeeded here.
             ('payment_reversed', '{holds_delivery, holds_refusal}'),
             -- One file lists a transaction twice.
