@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/clientapps"
-	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func listGoTargets() []*target {
@@ -79,7 +78,7 @@ func checkGoHeaderBytes(t *testing.T, s *target) {
 // settings, so they get a server of their own.
 func TestGoPackage(t *testing.T) {
 	t.Parallel()
-	server := "PAYONCE_TEST_DATABASE_URL=" + pgtest.Server(t).Empty(t).URL
+	server := "PAYONCE_TEST_DATABASE_URL=" + startServer(t).Empty(t).URL
 	_, err := clientapps.Run(t.Context(), findRoot(t)+"/clients/go",
 		"env", server, "go", "test", "-count=1", "-vet=off", "./...")
 	require.NoError(t, err)

@@ -87,6 +87,6 @@ func (f *fixture) nameAbsentStandby() {
 		configure("synchronous_standby_names", "DEFAULT", "")
 		configure("synchronous_commit", "DEFAULT", "%")
 	})
-	configure("synchronous_commit", "local", "local|off") // The server's command line may turn it off.
+	configure("synchronous_commit", "local", "local") // With off, the guard's own commits would wait too.
 	configure("synchronous_standby_names", "absent", "absent")
 }
