@@ -34,12 +34,12 @@ UPDATE payments.movements AS m SET payable_until = ` + lastExpiry + `
 
 	// fillBatch is a statement of its own, so that it sees all that was committed before its orders were locked. A
 	// processing order has the lane of a paid one only if list_orders can find it through a charge that is due.
+	// Citus allows only immutable functions here, which rules out concat_ws.
 	fillBatch = `
 UPDATE payments.orders AS o
    SET lane = CASE WHEN o.lane NOT LIKE '?%' THEN o.lane ELSE (
-           SELECT concat_ws(' ',
-                      CASE WHEN o.status = 'processing' AND bool_or(m.due_at IS NOT NULL) THEN 'paid' ELSE o.status END,
-                      string_agg(DISTINCT m.provider, ' '))
+           SELECT CASE WHEN o.status = 'processing' AND bool_or(m.due_at IS NOT NULL) THEN 'paid' ELSE o.status END
+                  || coalesce(' ' || string_agg(DISTINCT m.provider, ' '), '')
              FROM payments.movements AS m
             WHERE m.merchant = o.merchant AND m.order_id = o.order_id AND (m.kind = 'charge') IS TRUE) END,
        uneventful = coalesce(o.uneventful,

@@ -59,7 +59,7 @@ func buildLaterRelease(t *testing.T, migration string) string {
 func deployLaterRelease(t *testing.T, db *pgtest.DB, migration string, firstFlags ...string) *deployment {
 	today := servertest.Build(t)
 	runCommand(t, db, today, append([]string{"migrate"}, firstFlags...)...)
-	d := startDeployment(t, db, today, buildLaterRelease(t, migration))
+	d := startDeployment(t, db, today, buildLaterRelease(t, migration), "none")
 	d.upgrade()
 	d.restart(0, today)
 	require.Contains(t, d.running[0].ReadLog(), "the database has a newer release")

@@ -29,7 +29,7 @@ func TestTheLastReleaseServesOnThisOne(t *testing.T) {
 func serveWithTheLastRelease(t *testing.T, db *pgtest.DB, firstFlags ...string) {
 	released := releasedProgram(t, lastRelease)
 	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
-	d := startDeployment(t, db, released, servertest.Build(t))
+	d := startDeployment(t, db, released, servertest.Build(t), "")
 	// The upgrade must fill such orders under traffic, or the lists at the end would lack them.
 	pgtest.RunScript(t, db.Conn(t),
 		"UPDATE payments.orders SET lane = '?', uneventful = NULL WHERE order_id LIKE 'round0%'")
@@ -69,8 +69,8 @@ type deployment struct {
 	oldFunctions, newFunctions []string
 }
 
-func startDeployment(t *testing.T, db *pgtest.DB, older, newer string) *deployment {
-	d := &deployment{traffic: startTraffic(startRolling(t, db, older, newer))}
+func startDeployment(t *testing.T, db *pgtest.DB, older, newer, prefix string) *deployment {
+	d := &deployment{traffic: startTraffic(startRolling(t, db, older, newer, prefix))}
 	d.oldFunctions = d.readFunctions()
 	d.handOver(true)
 	return d

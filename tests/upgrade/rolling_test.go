@@ -97,11 +97,12 @@ func startReleased(t *testing.T, release Release) *rolling {
 	t.Helper()
 	db, released := pgtest.Empty(t), releasedProgram(t, release)
 	require.Contains(t, runCommand(t, db, released, "migrate"), fmt.Sprintf("schema version %d ", release.Schema))
-	return startRolling(t, db, released, servertest.Build(t))
+	return startRolling(t, db, released, servertest.Build(t), "")
 }
 
-// startRolling starts two servers of the program that has migrated the database.
-func startRolling(t *testing.T, db *pgtest.DB, released, newer string) *rolling {
+// startRolling starts two servers of the program that has migrated the database. On Citus, their merchant gets the
+// prefix, unless it is empty.
+func startRolling(t *testing.T, db *pgtest.DB, released, newer, prefix string) *rolling {
 	t.Helper()
 	dir := folder(t)
 	r := &rolling{
@@ -123,7 +124,7 @@ func startRolling(t *testing.T, db *pgtest.DB, released, newer string) *rolling 
 	require.NoError(t, err)
 	t.Cleanup(r.simulator.Close)
 	if queryStrings(t, db.Conn(t), "SELECT extname::text FROM pg_extension ORDER BY 1")[0] == "citus" {
-		r.environment = append(r.environment, "PAYONCE_MERCHANTS="+r.listMerchant(dir))
+		r.environment = append(r.environment, "PAYONCE_MERCHANTS="+r.listMerchant(dir, prefix))
 	}
 	r.running = make([]*demoenv.Server, len(r.options))
 	for i := range r.running {
@@ -133,7 +134,7 @@ func startRolling(t *testing.T, db *pgtest.DB, released, newer string) *rolling 
 }
 
 // listMerchant writes a merchants file, because a cluster refuses the charges of an unlisted merchant.
-func (r *rolling) listMerchant(dir string) (path string) {
+func (r *rolling) listMerchant(dir, prefix string) (path string) {
 	accounts := map[string]map[string]string{"alipay": {}, "wechat": {}, "stripe": {}, "2c2p": {}}
 	for _, variable := range r.simulator.Environment(r.servers[0]) {
 		name, value, _ := strings.Cut(strings.TrimPrefix(variable, "PAYONCE_"), "=")
@@ -143,7 +144,11 @@ func (r *rolling) listMerchant(dir string) (path string) {
 		}
 		accounts[provider][key] = value
 	}
-	file, err := yaml.Marshal(map[string]any{"merchants": map[string]any{"shop": map[string]any{"providers": accounts}}})
+	merchant := map[string]any{"providers": accounts}
+	if prefix != "" {
+		merchant["number_prefix"] = prefix
+	}
+	file, err := yaml.Marshal(map[string]any{"merchants": map[string]any{"shop": merchant}})
 	require.NoError(r.t, err)
 	path = filepath.Join(dir, "merchants.yaml")
 	require.NoError(r.t, os.WriteFile(path, file, 0o600))
