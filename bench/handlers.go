@@ -46,8 +46,11 @@ func (instant) Validate(psp.ChargeRequest) error      { return nil }
 func (instant) Numbers(string) psp.Numbers            { return psp.Numbers{Min: 1, Max: 64, Also: "-_"} }
 func (instant) Policy() psp.Policy                    { return psp.Policy{} }
 func (instant) DebitsDirectly(psp.ChargeRequest) bool { return true }
-func (instant) Charge(_ context.Context, request psp.ChargeRequest) psp.Result {
-	return psp.Result{Verdict: psp.Succeeded, TradeNo: "trade-" + request.Number, Paid: request.Money, Mark: request.Mark}
+func (instant) Charge(_ context.Context, request psp.ChargeRequest) psp.ChargeResult {
+	return psp.ChargeResult{
+		Response: psp.Response{Verdict: psp.Succeeded, TradeNo: "trade-" + request.Number},
+		Paid:     request.Money, Mark: request.Mark,
+	}
 }
 
 // handlers runs the API and the SQL routes in a separate process, so that their CPU time can be

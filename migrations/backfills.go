@@ -3,29 +3,55 @@ package migrations
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
-// reviewEarlierOrders opens the cases of the orders that an earlier release left held. It runs after the upgrade has
-// released its locks, and locks one order at a time.
-func reviewEarlierOrders(ctx context.Context, m Migrator) error {
+const (
+	listUnsettledOrders = `
+SELECT array_agg(DISTINCT ARRAY[r.merchant, r.order_id]) FROM payments.returns AS r WHERE r.excess IS NULL`
+
+	lockUnsettledOrder = `
+SELECT NOT o.withheld AND o.refused_at IS NULL AND o.status <> 'refunded', clock_timestamp()
+  FROM payments.orders AS o WHERE o.merchant = $1::text AND o.order_id = $2::text FOR NO KEY UPDATE`
+
+	// dropNewEvents runs under the order's lock, so it finds only the events of its own transaction.
+	dropNewEvents = `
+WITH dropped AS (
+    DELETE FROM payments.outbox AS e WHERE e.merchant = $1::text AND e.order_id = $2::text AND e.created_at >= $3)
+SELECT o.withheld FROM payments.orders AS o WHERE o.merchant = $1::text AND o.order_id = $2::text`
+)
+
+// settleAccounts brings the cases and debts of stored payments in line with their new accounts. It sends no event, so
+// it reports each order that is no longer deliverable. It locks one order at a time.
+func settleAccounts(ctx context.Context, m Migrator) error {
 	var orders [][]string
 	err := pgx.BeginTxFunc(ctx, m.Conn, upgradeOptions, func(tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, "SET LOCAL statement_timeout = 0"); err != nil {
 			return err
 		}
-		const list = "SELECT array_agg(DISTINCT ARRAY[o.merchant, o.order_id]) FROM payments.list_earlier_orders() AS o"
-		return tx.QueryRow(ctx, list).Scan(&orders)
+		return tx.QueryRow(ctx, listUnsettledOrders).Scan(&orders)
 	})
 	for i := 0; err == nil && i < len(orders); i++ {
+		merchant, id := orders[i][0], orders[i][1]
+		var wasDeliverable, isWithheld bool
 		err = pgx.BeginTxFunc(ctx, m.Conn, upgradeOptions, func(tx pgx.Tx) error {
-			_, err := tx.Exec(ctx, "SELECT payments.review_earlier_order($1, $2)", orders[i][0], orders[i][1])
-			return err
+			var lockedAt time.Time
+			if err := tx.QueryRow(ctx, lockUnsettledOrder, merchant, id).Scan(&wasDeliverable, &lockedAt); err != nil {
+				return err
+			}
+			if _, err := tx.Exec(ctx, "SELECT payments.settle_payments($1, $2)", merchant, id); err != nil {
+				return err
+			}
+			return tx.QueryRow(ctx, dropNewEvents, merchant, id, lockedAt).Scan(&isWithheld)
 		})
+		if err == nil && wasDeliverable && isWithheld {
+			m.report(fmt.Sprintf("order %q of merchant %q is not deliverable: its money has gone back", id, merchant))
+		}
 	}
 	if err != nil {
-		return fmt.Errorf("review the held orders: %w", err)
+		return fmt.Errorf("settle the accounts of the stored payments: %w", err)
 	}
 	return nil
 }

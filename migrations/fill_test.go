@@ -39,7 +39,8 @@ func TestUpgradeFillsEveryOrder(t *testing.T) {
 				"SELECT order_id FROM payments.orders WHERE (lane ~ '^[a-z]' AND uneventful IS NOT NULL) IS NOT TRUE"))
 			requireTrueLists(t, conn)
 			const plain = "SELECT o.order_id FROM payments.orders AS o WHERE payments.is_plainly_paid(o)"
-			require.Empty(t, listTexts(t, conn, plain+" AND (payments.decide_delivery(o)).reason IS NOT NULL"))
+			require.Empty(t, listTexts(t, conn,
+				plain+" AND (payments.get_account(o.merchant, o.paid_charge_id)).reason IS NOT NULL"))
 			if release.Schema >= 26 { // The first dump with this order.
 				require.Contains(t, listTexts(t, conn, plain), "saved")
 			}

@@ -14,7 +14,6 @@ import (
 // indexes. A failed build leaves an invalid index with its name.
 const missingIndexes = `SELECT s.statement
   FROM (VALUES
-           ('refusals_owed', 'refusals (order_id) WHERE owed IS NOT FALSE'),
            ('outbox_undelivered', 'outbox (created_at)
              WHERE coalesce(delivered_at, withdrawn_at) IS NULL AND (feed_position IS NULL OR attempts > 0)'),
            ('orders_lanes', 'orders (merchant, lane, created_at) WHERE lane IS NOT NULL'),
@@ -24,8 +23,7 @@ const missingIndexes = `SELECT s.statement
              (merchant, kind COLLATE "POSIX", created_at, movement_id COLLATE "POSIX")
              WHERE kind COLLATE "POSIX" <> 'charge'$$),
            ('cases_kind', 'cases (kind COLLATE "POSIX", resolved_at)'),
-           ('cases_opened', 'cases (opened_at) WHERE isfinite(opened_at)'),
-           ('movements_automatic_due', $$movements (due_at) WHERE due_at IS NOT NULL AND origin = 'automatic'$$)
+           ('cases_opened', 'cases (opened_at) WHERE isfinite(opened_at)')
        ) AS w (name, definition),
        LATERAL (SELECT pg_catalog.bool_and(x.indisvalid) AS valid FROM pg_catalog.pg_index AS x
                  WHERE x.indexrelid = pg_catalog.to_regclass('payments.' || w.name)) AS i,

@@ -95,8 +95,8 @@ func (m Migrator) Upgrade(ctx context.Context) (Installed, error) {
 }
 
 // Steps lists the work that remains after Upgrade, in order. Payments continue during each step. The indexes come
-// last, because a build can wait for hours, and a refusal counts as owed until its order is reviewed.
-var Steps = []Step{reviewEarlierOrders, backfillSignedFigures, buildIndexes}
+// last, because a build can wait for hours, and a debt can lack its case until its account is settled.
+var Steps = []Step{settleAccounts, backfillSignedFigures, buildIndexes}
 
 // Step is a part of an upgrade that runs after the tables' locks are released.
 type Step func(context.Context, Migrator) error

@@ -128,9 +128,9 @@ func (s shop) pay(r *http.Request) (told, error) {
 	switch errors.As(err, &refused); {
 	case refused.Code == "order_paid":
 		return s.look(r)
-	case refused.Retry == "never": // the order is closed
+	case refused.Retry == "never" && refused.Code != "key_reused": // the order is closed
 		return told{State: "closed"}, nil
-	case refused.Retry == "new_key":
+	case refused.Retry == "new_key", refused.Code == "key_reused": // the order can be paid only once
 		return told{State: "failed"}, nil
 	case err != nil:
 		return told{}, err

@@ -67,7 +67,7 @@ func TestRetryAfterComesExactlyWithSameKey(t *testing.T) {
 		require.Equal(t, problem.Retry == httpserver.RetrySameKey, wait != "", problem.Code)
 		return wait
 	}
-	for _, kind := range append(apiProblems(), refundRepeated) {
+	for _, kind := range apiProblems() {
 		check(func(w http.ResponseWriter, _ *http.Request) {
 			httpserver.WriteProblem(w, problem{Problem: kind.Problem()})
 		})
@@ -108,10 +108,6 @@ func TestEveryProblemIsExplained(t *testing.T) {
 	for _, kind := range problems() {
 		code, problem := kind.Code(), kind.Problem()
 		require.Equal(t, "https://github.com/payonce/payonce/blob/main/docs/problems.md#"+code, problem.Type)
-		if code == httpserver.KeyReused.Code() && problem.Retry == httpserver.RetryNever {
-			require.Contains(t, string(page), "The packages and the proxy send retry `never`")
-			continue
-		}
 		require.Contains(t, []httpserver.Retry{"", problem.Retry}, retry[code], "%s has two answers to retry", code)
 		retry[code] = problem.Retry
 		if !slices.Contains(statuses[code], problem.Status) {

@@ -193,9 +193,6 @@ func (api *API) writeResult(w http.ResponseWriter, r *http.Request, result payme
 		kind = httpserver.InternalError
 	}
 	m := result.Movement
-	if result.Outcome == guard.Mismatch && m.Kind == payments.Refund {
-		kind = refundRepeated
-	}
 	p := problem{Problem: kind.Problem()}
 	p.OrderID, p.ChargeID, p.ProviderCode = m.OrderID, m.ID, result.Code
 	if m.Kind == payments.Refund {

@@ -1442,11 +1442,11 @@ components:
           type: string
           description: |
             What to tell the buyer. `unpaid`: nothing is paid, though a code or voucher may await its buyer.
-            `confirming`: a debit has no result yet. `closed`: the order has ended without a payment. `paid`: exactly
+            `confirming`: a debit has no result yet. `closed`: it is cancelled or expired, and unpaid. `paid`: exactly
             when `deliverable` is true, also after a partial refund or a second payment. `refunding`: all that is left
             is on its way back, or payonce will send it. `refunded`: refunds, recorded repayments and lost disputes
             have returned every payment, also a late one. `under_review`: staff or the bank must decide, as after a
-            dispute or a failed refund. `resolved`: staff have closed the case with money left on record. Treat any
+            dispute or a failed refund. `resolved`: staff have written off what is left of the payment. Treat any
             other value as `under_review`. Lists omit the field, and so does a server whose database awaits
             `payonce migrate`.
         refused_at: { type: string, format: date-time, description: When you refused the order. }
@@ -1777,7 +1777,7 @@ components:
           type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#key_in_progress' }
     key_reused:
       value:
-        { code: key_reused, status: 422, retry: new_key, title: 'This key was used with another request',
+        { code: key_reused, status: 422, retry: never, title: 'This key was used with another request',
           type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#key_reused' }
     method_not_allowed:
       value:

@@ -27,11 +27,6 @@ var (
 			Says("No money moved; provider_code and advice_code say why. Ask the buyer to pay this order, with a new key.")
 )
 
-// refundRepeated is key_reused for a refund that its key has already made.
-var refundRepeated = httpserver.KeyReused.WithRetry(httpserver.RetryNever).
-	Says("This key has already made a refund of this amount, and a new key would make it again. " +
-		"GET /v1/refunds/{id} shows it.")
-
 // replaceOrder describes the only safe way to create another order for the same purchase. payonce does not know that
 // the two orders belong together, so the buyer could pay both unless the first is closed.
 const replaceOrder = "To charge another amount, cancel this order, and create a new one only when its status is closed."
@@ -68,7 +63,7 @@ var problemByOutcome = map[guard.Outcome]httpserver.Kind{
 	payments.RefundMismatch: httpserver.NewKind("refund_mismatch", http.StatusConflict, "The refund number belongs to another order or amount", httpserver.RetryNever).
 		Says("Check GET /v1/refunds/{id} first: another refund_id makes an additional refund."),
 	payments.RefundExists: httpserver.NewKind("refund_exists", http.StatusConflict, "The refund was made under another key", httpserver.RetryNever).
-		Says("Do not refund again. GET /v1/refunds/{id} shows its status. If that is failed, other money has taken its place."),
+		Says("Do not refund again. GET /v1/refunds/{id} shows its status. If that is failed, the money is no longer owed."),
 	payments.RefundInProgress: httpserver.NewKind("refund_in_progress", http.StatusConflict, "Another request works on this refund", httpserver.RetrySameKey).
 		Says("Retry with the same key when the other refund has its result. If that one is in doubt, this can take a day."),
 	payments.ChargeDisputed: httpserver.NewKind("charge_disputed", http.StatusConflict, "The buyer's bank is taking the money back", httpserver.RetryNever).

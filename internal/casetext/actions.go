@@ -80,18 +80,15 @@ func revise(c Case, action Action, todo i18n.Text) (Action, i18n.Text) {
 	remedy := providers.Describe(c.provider()).DecideRefundRemedy(c.failureCode())
 	revised, isRevised := revisedSteps[action]
 	switch {
-	case action == RefundAgain && remedy == psp.FindEarlierRefund:
-		action, todo = Investigate, findEarlierRefund
-	case action == RefundAgain && remedy == psp.RepayOtherwise:
-		action, todo = RepayOutside, repayInsteadOfRefund
 	case c.rulesOutExtraRefund() && action == ComparePayments:
 		todo = compareRejectedExtra
-	case c.rulesOutExtraRefund() && remedy == psp.FindEarlierRefund:
-		action, todo = RefundAtProvider, lookUpRejectedExtra
-	case c.rulesOutExtraRefund():
-		action, todo = RepayOutside, repayRejectedExtra
-	case action == RepayOutside && c.State.Extra != "":
-		todo = repayExtraOutside
+	case (action == RefundAgain || c.rulesOutExtraRefund()) && remedy == psp.FindEarlierRefund:
+		action, todo = Investigate, findEarlierRefund
+	case action == RefundAgain && remedy == psp.RepayOtherwise, c.rulesOutExtraRefund(),
+		action == RepayOutside && c.State.Follows == Debt:
+		action, todo = RepayOutside, repayInsteadOfRefund
+	case action == DecideHold:
+		todo = decideHold
 	case isRevised:
 		todo = revised
 	}
@@ -108,17 +105,18 @@ var (
 	// repayInsteadOfRefund and findEarlierRefund replace the advice to retry a refund when the provider would refuse
 	// the retry too.
 	repayInsteadOfRefund = i18n.Text{
-		"Do not retry this refund: {provider} can never make it. " +
+		"Do not retry this refund: {provider} can no longer make it. " +
 			"Check in {portal} that the buyer has not already got this money, by another refund or a dispute.\n" +
-			"Pay the buyer in another way, such as by bank transfer.\nRecord that repayment on the order, which closes this case.",
+			"Pay the buyer[ {owed}] in another way, such as by bank transfer.\n" +
+			"Record that repayment on the order, which closes this case.",
 		"请勿重试：{provider}已无法完成这笔退款。请先在{portal}确认买家尚未通过其他退款或拒付收回这笔款项。\n" +
-			"通过其他方式退款给买家，例如银行转账。\n在订单中登记这笔线下退款，本事项随后会自动关闭。",
+			"通过其他方式退给买家[{owed}]，例如银行转账。\n在订单中登记这笔线下退款，本事项随后会自动关闭。",
 	}
 	findEarlierRefund = i18n.Text{
 		"Do not refund or repay yet: this money may have gone back already, by another refund or a dispute. Compare the payment's refunds and disputes in {portal} with what the buyer is owed.\n" +
-			"If nothing is missing, close this case.",
+			"If nothing is missing, write this case off.",
 		"请暂勿退款或通过其他方式付款：这笔款项可能已通过另一笔退款或拒付退回。请在{portal}核对该笔付款的退款、拒付与应退金额。\n" +
-			"如果没有少退，请关闭本事项。",
+			"如果没有少退，请核销本事项。",
 	}
 )
 
@@ -145,24 +143,25 @@ var revisedSteps = map[Action]i18n.Text{
 		"请勿结束这笔支付：买家已提交凭单、银行转账或银行扣款，款项仍可能到账。请用“payonce doctor --ask-providers”检查凭据。{provider}恢复响应后，本事项会自动关闭。",
 	},
 	CompareRefunds: {
-		"Do not refund yet: since then, {later} of this payment has gone back to the buyer or is on its way[ ({later_refunds})]. " +
-			"If that replaced this refund, close this case: the buyer would get too much. Refund again only if the buyer is owed both, and no more than the {left} that is left.",
-		"请暂勿退款：此后该笔付款已有{later}退回或正在退回[（{later_refunds}）]。如果那是为了替代这笔退款，请直接关闭本事项，否则买家会多收到退款。" +
-			"仅在两笔都应退给买家时才重新退款，且不得超过剩余的{left}。",
+		"Do not refund yet: {later} has gone back to the buyer under another ID, or is on its way[ ({later_refunds})]. " +
+			"If that replaced this refund, withdraw the debt with “Deliver”: the buyer would get too much. " +
+			"Refund {owed} only if the buyer is owed both.",
+		"请暂勿退款：已有{later}以其他退款单号退回或正在退回[（{later_refunds}）]。" +
+			"如果那是为了替代这笔退款，请选择“放行发货”撤回欠款，否则买家会多收到退款。仅在两笔都应退给买家时才退回{owed}。",
 	},
 	ComparePayments: {
 		"{returned} of the order's own payment has gone back to the buyer, or is on its way. If that was meant to undo the double payment, " +
 			"do not refund the extra payment[ {trade_no}] in full: the buyer would get too much. Refund it only if the buyer is owed that money too. " +
-			"Otherwise close this case.",
+			"Otherwise write it off.",
 		"订单本身的付款已有{returned}退回或正在退回。如果那笔退款是为了处理重复付款，请勿再全额退回多余的付款[（交易号{trade_no}）]，否则买家会多收到退款。" +
-			"仅在确实还应退给买家时才退款，否则请直接关闭本事项。",
+			"仅在确实还应退给买家时才退款，否则请核销。",
 	},
 	CheckRepayment: {
 		"Do not refund yet: an operator recorded this repayment[, reference {trade_no},] and it was reversed. The order's timeline says why. " +
-			"If the record was a mistake, close this case. Recording the right amount under its reference closes it too. " +
+			"If the record was a mistake, record the right amount under its reference, or withdraw it with “Deliver”. " +
 			"If the money came back and the buyer is still owed it, refund it, or repay it and record that.",
 		"请暂勿退款：这笔线下退款[（凭证号{trade_no}）]由人工登记，随后被撤销，原因见订单的时间线。" +
-			"如果是登记有误，请直接关闭本事项，或使用同一凭证号登记正确金额；如果款项被退回且仍应退给买家，请发起退款，或再次线下退款并登记。",
+			"如果是登记有误，请使用同一凭证号登记正确金额，或选择“放行发货”撤回欠款；如果款项被退回且仍应退给买家，请发起退款，或再次线下退款并登记。",
 	},
 	RepayOutside: {
 		"This payment can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer or is on its way. " +
@@ -178,13 +177,4 @@ var revisedSteps = map[Action]i18n.Text{
 		"The whole payment has gone back to the buyer. Do not deliver or refund anything more for it, and close this case.",
 		"该笔款项已全部退回给买家。请勿再为其发货或退款，直接关闭本事项即可。",
 	},
-}
-
-// repayExtraOutside tells the operator to return an extra payment by bank transfer. It warns against recording the
-// transfer on the order, where it would count as a refund of the order's own payment.
-var repayExtraOutside = i18n.Text{
-	"The extra payment[ {trade_no}] can no longer be refunded, because you lost a dispute over part of it. {gone} of it has gone back to the buyer. " +
-		"Unless a refund or dispute of the order's own payment has made up for the rest, pay {left} by bank transfer. Do not record that transfer on the order.\nClose this case.",
-	"多余的付款[（交易号{trade_no}）]有部分金额被拒付且申诉失败，已无法再退款。其中{gone}已退回。" +
-		"除非订单本身付款的退款或拒付已抵消其余部分，否则请通过银行转账支付{left}。请勿在订单上登记这笔转账。\n关闭本事项。",
 }

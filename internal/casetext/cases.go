@@ -26,6 +26,8 @@ type Case struct {
 	// Resolved replaces the advice with a note that the case is closed. Otherwise somebody who reads an old case, or a
 	// late merchant webhook about it, might refund a second time.
 	Resolved bool
+	// WrittenOff is what resolving the case wrote off.
+	WrittenOff int64
 }
 
 // Advice explains a case to an operator.
@@ -51,14 +53,16 @@ type Advice struct {
 // advice is the text of one kind of case. Each line of todo is a step.
 type advice struct{ title, happened, todo i18n.Text }
 
+var paidTwice = i18n.Text{
+	"The buyer paid this order twice[, the second time with {provider}].[ {owed} of that payment is owed.][ {why}]",
+	"买家对该订单付了两次款[，第二笔通过{provider}支付]。[该笔付款中有{owed}应退给买家。][{why}]",
+}
+
 // cases has the texts by kind. A name with a slash is a variant, which textOf selects by the case's detail.
 var cases = map[string]advice{
 	"second_payment": {
 		i18n.Text{"Paid twice", "重复付款"},
-		i18n.Text{
-			"The buyer paid this order twice. The second payment[ of {amount}][ with {provider}] is still with you[; {refunded} of it has been refunded].",
-			"买家对该订单付了两次款。第二笔[{amount}][（{provider}）]仍在您的账户中[，其中{refunded}已退回]。",
-		},
+		paidTwice,
 		i18n.Text{
 			"Refund the second payment[, transaction {trade_no},] in full in {portal}. The order stays paid by the first one. This case closes by itself when all the money is back.",
 			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。款项全部退回后，本事项会自动关闭。",
@@ -66,13 +70,12 @@ var cases = map[string]advice{
 	},
 	"second_payment/silent": {
 		i18n.Text{"Paid twice", "重复付款"},
+		paidTwice,
 		i18n.Text{
-			"The buyer paid this order twice. The second payment[ of {amount}] with {provider} is still with you.",
-			"买家对该订单付了两次款。第二笔（{provider}）[{amount}]仍在您的账户中。",
-		},
-		i18n.Text{
-			"Refund the second payment[, transaction {trade_no},] in full in {portal}. The order stays paid by the first one.\nClose this case: {provider} does not report such refunds.",
-			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。\n{provider}不会通知此类退款，退款后请手动关闭本事项。",
+			"Refund the second payment[, transaction {trade_no},] in full in {portal}. The order stays paid by the " +
+				"first one. This case closes when {provider}'s next statement shows the refund.",
+			"请在{portal}将第二笔付款[（交易号{trade_no}）]全额退回，订单以第一笔付款为准。" +
+				"{provider}的下一份账单显示该退款后，本事项会自动关闭。",
 		},
 	},
 	"paid_after_close": {
@@ -86,8 +89,9 @@ var cases = map[string]advice{
 	"paid_after_close/apart": {
 		i18n.Text{"Paid after the order closed", "订单关闭后付款"},
 		i18n.Text{
-			"The buyer paid[ {amount}][ with {provider}] after the order had closed. The order does not count as paid.",
-			"买家在订单关闭后付了款[{amount}][（{provider}）]，该笔款项未计入订单。",
+			"The buyer paid[ with {provider}] after the order had closed. The order does not count as paid." +
+				"[ {owed} is owed.][ {why}]",
+			"买家在订单关闭后付了款[（{provider}）]，该笔款项未计入订单。[应退给买家{owed}。][{why}]",
 		},
 		i18n.Text{
 			"Refund the payment[, transaction {trade_no},] in {portal}. This case closes by itself when all the money is back.",
@@ -149,21 +153,29 @@ var cases = map[string]advice{
 		},
 		i18n.Text{
 			"Check in {portal} that the buyer has not already got this money, by another refund or a dispute.\n" +
-				"Refund the same amount again in the console, or through the API with the same refund_id. " +
-				"If the buyer's card or account no longer exists, pay by bank transfer instead, " +
-				"and record that repayment on the order. Either closes this case.",
+				"Refund[ {owed}] again in the console, or through the API with the same refund_id. " +
+				"If the buyer's card or account no longer exists, pay by bank transfer instead, and record that " +
+				"at once, because your shop may retry. Either closes this case.",
 			"请先在{portal}确认买家尚未通过其他退款或拒付收回这笔款项。\n" +
-				"在控制台按原金额重新退款，或通过 API 使用同一个 refund_id 重试。" +
-				"若买家的银行卡或账户已失效，请改用银行转账，并在订单中登记这笔线下退款。本事项随后会自动关闭。",
+				"在控制台重新退款[{owed}]，或通过 API 使用同一个 refund_id 重试。" +
+				"若买家的银行卡或账户已失效，请改用银行转账并立即登记，以免店铺重试退款。本事项随后会自动关闭。",
 		},
+	},
+	"refund_failed/redirected": {
+		i18n.Text{"Refund went to your account", "退款已退至商户账户"},
+		i18n.Text{
+			"A refund could not reach the buyer, and went to your own account instead.[ The buyer is owed {owed}.]",
+			"一笔退款无法退给买家，已改退至您自己的账户。[应退给买家{owed}。]",
+		},
+		repayInsteadOfRefund,
 	},
 	"refund_failed/repayment": {
 		i18n.Text{"Repayment reversed", "线下退款已撤销"},
 		i18n.Text{"An operator reversed the record of a repayment[ of {amount}].", "一笔线下退款[{amount}]的登记已被人工撤销。"},
 		i18n.Text{
-			"If the record was a mistake, record the right amount under the same reference, or close this case.\n" +
+			"If the record was a mistake, record the right amount under the same reference.\n" +
 				"If the buyer is still owed this money, refund it, or repay it and record that.",
-			"如果是登记有误，请使用同一凭证号登记正确金额，或关闭本事项。\n如果仍应退给买家，请发起退款，或再次线下退款并登记。",
+			"如果是登记有误，请使用同一凭证号登记正确金额。\n如果仍应退给买家，请发起退款，或再次线下退款并登记。",
 		},
 	},
 	"refusal_blocked": describeBlockedRefusal(i18n.Text{
@@ -186,7 +198,7 @@ var cases = map[string]advice{
 		"与这笔款项有关的事项已被人工关闭，但没有相应的退款或线下退款记录。",
 	}),
 	"refusal_blocked/remainder": describeBlockedRefusal(i18n.Text{
-		"An earlier case about it closed before all the money was back.", "此前的相关事项在款项全部退回之前已关闭。",
+		"payonce has left this refund to you.", "系统已将这笔退款交由人工处理。",
 	}),
 	"order_held": describeHold(i18n.Text{
 		"The buyer was promised the whole payment back, but a refund failed or a repayment was reversed.",
@@ -221,23 +233,29 @@ var cases = map[string]advice{
 			"请勿再次退款。请核对该订单的退款、线下退款与应退金额，如有多退，请联系买家退还。如果是登记有误，请撤销登记。\n关闭本事项。",
 		},
 	},
-	"refunded_twice/dispute": {
-		i18n.Text{"Repaid by a refund and a dispute", "退款与拒付重复"},
+	"refunded_twice/excess": {
+		i18n.Text{"Too much has gone back", "退回金额过多"},
 		i18n.Text{
-			"You lost a dispute over a payment that was also refunded, repaid or disputed a second time. " +
-				"The buyer has got back {excess} more than was paid.",
-			"该笔付款被拒付且申诉失败，同时还有退款、线下退款或另一笔拒付。买家收回的款项比实付金额多{excess}。",
+			"By its refunds, repayments, write-offs and lost disputes, the buyer has got back {excess} more of this " +
+				"payment than was promised or paid.",
+			"按该笔付款的退款、线下退款、核销和申诉失败的拒付计算，买家收回的款项比承诺或实付的金额多{excess}。",
 		},
 		i18n.Text{
-			"Do not refund again. Check the payment[ {trade_no}] in {portal}.\nSend {provider} proof of the refund if it still accepts that, or ask the buyer to repay the excess.\nClose this case.",
-			"请勿再次退款。请在{portal}核对该笔付款[（交易号{trade_no}）]。\n如果{provider}仍接受材料，请提交退款凭证；否则请联系买家退还多收的款项。\n关闭本事项。",
+			"Do not refund again. Check the payment[ {trade_no}] in {portal}. If a write-off stood for one of its " +
+				"refunds, undo it with “payonce cases reopen”.\n" +
+				"After a dispute, send {provider} proof of the refund if it still accepts that. Otherwise ask the " +
+				"buyer to repay what was not owed.\nClose this case.",
+			"请勿再次退款。请在{portal}核对该笔付款[（交易号{trade_no}）]。如果某次核销其实就是其中一笔退款，" +
+				"请用“payonce cases reopen”撤销核销。\n" +
+				"如涉及拒付且{provider}仍接受材料，请提交退款凭证；否则请联系买家退还多收的款项。\n关闭本事项。",
 		},
 	},
 	"refunded_at_provider": {
 		i18n.Text{"Payment already refunded", "付款已被退回"},
 		i18n.Text{
-			"The buyer paid[ {amount}], but {provider} reports that some or all of it has been refunded since.",
-			"买家已付款[{amount}]，但{provider}显示该笔款项已被部分或全部退回。",
+			"The buyer paid[ {amount}], but {provider} reports that some or all of it has gone back since." +
+				"[ {unknown_remainder}]",
+			"买家已付款[{amount}]，但{provider}显示该笔款项已被部分或全部退回。[{unknown_remainder}]",
 		},
 		i18n.Text{
 			"Do not deliver yet. Look up the payment[ {trade_no}] in {portal}.\nClose this case.",
@@ -275,8 +293,9 @@ var cases = map[string]advice{
 			"退款[{amount}]已从您的账户扣除，但买家的银行卡已注销或被冻结，款项暂存在微信支付。",
 		},
 		i18n.Text{
-			"Do not refund again. In {portal}, under transactions, send the money to another card of the buyer's; or take it back to your bank account and pay the buyer by bank transfer. Do not record that transfer as a repayment: this refund counts already.",
-			"请勿再次退款。请在{portal}的“交易中心”将款项退至买家的其他银行卡；或退回您的银行账户后，再转账给买家。这笔退款已经计入，请勿再将该转账登记为线下退款。",
+			"Do not refund again. In {portal}, under transactions, send the money to another card of the buyer's. " +
+				"Or take it back to your bank account, then pay the buyer by bank transfer and record that.",
+			"请勿再次退款。请在{portal}的“交易中心”将款项退至买家的其他银行卡；或退回您的银行账户后，再转账给买家并登记。",
 		},
 	},
 	"dispute": {
@@ -332,6 +351,20 @@ var cases = map[string]advice{
 		i18n.Text{
 			"Look the payment[ {trade_no}] up in {portal}.\nIf the buyer paid it for this order, refund it there and have the buyer order again. If it belongs to another shop or a test system, just close this case.",
 			"请在{portal}查询该笔付款[（交易号{trade_no}）]。\n若确为本订单付款，请在该平台退款并请买家重新下单；若属于其他店铺或测试系统，直接关闭本事项即可。",
+		},
+	},
+	"amount_mismatch/short": {
+		i18n.Text{"Too little was transferred", "转账金额不足"},
+		i18n.Text{
+			"The buyer has sent only {amount} by bank transfer, which {provider} holds. The order is not paid.",
+			"买家通过银行转账只付了{amount}，款项暂存在{provider}，订单未记为已支付。",
+		},
+		i18n.Text{
+			"If the order is still open, ask the buyer to send the rest. This case then closes by itself.\n" +
+				"Otherwise look the payment[ {trade_no}] up in {portal}, return the money from the customer's " +
+				"balance there, and close this case.",
+			"如果订单尚未关闭，请联系买家补足差额，到账后本事项会自动关闭。\n" +
+				"否则请在{portal}查询该笔付款[（交易号{trade_no}）]，从客户余额中退回款项，再关闭本事项。",
 		},
 	},
 	"earlier_payment": {
@@ -525,19 +558,16 @@ func (c Case) failureCode() string {
 	return c.fact("failure_code")
 }
 
+func (c Case) explainFailure(locale i18n.Locale) string {
+	if c.failureCode() == "" {
+		return ""
+	}
+	return ExplainRefundFailure(locale, c.provider(), c.failureCode(), "")
+}
+
 func (c Case) provider() string {
 	if provider := c.fact("provider"); provider != "" {
 		return provider
-	}
-	if c.Kind == "refund_undelivered" && !providers.Describe(c.Provider).HoldsUndeliveredRefunds {
-		// This case means that a provider is holding a refund that it could not deliver. The order's provider never
-		// holds refunds, so the refund must be for an extra payment through another provider. Return the first provider
-		// that can hold refunds.
-		for _, d := range providers.All() {
-			if d.HoldsUndeliveredRefunds {
-				return d.Name
-			}
-		}
 	}
 	return c.Provider
 }
@@ -555,7 +585,7 @@ func textOf(c Case, action Action) advice {
 	case c.Kind == "refund_failed" && (action == CheckRepayment || c.fact("manual") != ""):
 		return cases["refund_failed/repayment"]
 	case c.Kind == "refunded_twice" && c.fact("excess") != "":
-		return cases["refunded_twice/dispute"]
+		return cases["refunded_twice/excess"]
 	case c.Kind == "refunded_twice" && c.fact("manual") != "":
 		return cases["refunded_twice/repayment"]
 	case c.Kind == "disputed" && c.fact("amount") != "" && !strings.HasPrefix(c.fact("amount"), "-"):
@@ -571,15 +601,23 @@ func textOf(c Case, action Action) advice {
 	return cases["/other"]
 }
 
+var isClosed = i18n.Text{
+	"Nothing. This case is closed already.[ It wrote off {written_off}, which counts as returned to the buyer.]",
+	"无需处理，本事项已关闭。[已核销{written_off}，视为已退给买家。]",
+}
+
 // Describe explains what happened and what to do.
 func Describe(locale i18n.Locale, c Case) Advice {
 	facts := i18n.Facts{
 		"order": c.OrderID, "provider": ProviderName(locale, c.provider()), "portal": PortalName(locale, c.provider()), "lines": c.fact("lines"),
 		"trade_no": c.fact("trade_no"), "amount": formatAmount(locale, c, "amount"), "known": formatAmount(locale, c, "known"), "refunded": formatAmount(locale, c, "refunded"),
-		"reason": explainDispute(locale, c.fact("reason")), "why": ExplainRefundFailure(locale, c.fact("provider"), c.failureCode(), ""),
+		"reason": explainDispute(locale, c.fact("reason")), "why": c.explainFailure(locale),
 	}
 	if c.hasUnknownRemainder() {
 		facts["amount"], facts["unknown_remainder"] = "", remainderIsUnknown[locale.Language]
+	}
+	if !c.Resolved {
+		facts["owed"] = facts["amount"]
 	}
 	facts["excess"] = formatAmount(locale, c, "excess")
 	facts["fee"], facts["agreed_fee"] = formatFee(c, "fee"), formatFee(c, "agreed_fee")
@@ -595,7 +633,10 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	text := textOf(c, action)
 	action, text.todo = revise(c, action, text.todo)
 	if c.Resolved {
-		action, text.todo = "", i18n.Text{"Nothing. This case is closed already.", "无需处理，本事项已关闭。"}
+		action, text.todo = "", isClosed
+		if c.WrittenOff > 0 {
+			facts["written_off"] = locale.Money(c.WrittenOff, c.Currency)
+		}
 	}
 	c.State.addFacts(locale, c, facts)
 	result := Advice{

@@ -48,7 +48,7 @@ func TestCases(t *testing.T) {
 	require.Contains(t, result.Happened, "Reason given: the goods did not arrive.")
 	require.Equal(t, "https://dashboard.stripe.com", result.Portal)
 	require.Empty(t, casetext.Describe(i18n.Locale{}, casetext.Case{Kind: "oversold", Provider: "stripe"}).Portal, "there is nothing to do there")
-	result = casetext.Describe(i18n.Locale{Now: now}, casetext.Case{Kind: "refund_undelivered", Detail: map[string]any{"refund_id": "r1"}})
+	result = casetext.Describe(i18n.Locale{Now: now}, casetext.Case{Kind: "refund_undelivered", Provider: "wechat"})
 	require.Contains(t, result.ToDo, "WeChat Pay's merchant platform")
 }
 

@@ -75,6 +75,11 @@ var refundFailures = map[psp.RefundFailure]i18n.Text{
 	psp.RefundDisputed:           {"The buyer disputes this payment, so it cannot be refunded. Respond to the dispute instead.", "买家已对该笔付款提出拒付，无法退款，请处理拒付。"},
 	psp.RefundNotAllowed:         {"The provider does not allow a refund of this payment.", "支付渠道不允许对该笔付款退款。"},
 	psp.RefundRejectedByOperator: {"Somebody looked it up at the provider and recorded that it was refused.", "经人工在支付渠道核实，退款已被拒绝。"},
+	psp.RefundTooMany:            {"The provider allows no further refund of this payment.", "该笔付款的退款次数已达上限。"},
+	psp.RefundOvertaken: {
+		"The provider rejected it, and shows that money has gone back by another refund or a dispute.",
+		"支付渠道拒绝了这笔退款，并显示已有款项通过其他退款或拒付退回。",
+	},
 	psp.RefundConverted: {
 		"The provider converted this payment to another currency, so payonce cannot refund it.",
 		"支付渠道已将该笔付款换算为其他币种，系统无法退款。",
@@ -131,6 +136,9 @@ func ExplainDecline(locale i18n.Locale, provider, code, message string) string {
 
 // ExplainRefundFailure is ExplainDecline for a refund.
 func ExplainRefundFailure(locale i18n.Locale, provider, code, message string) string {
+	if reason, found := findReason(psp.OwnRefundFailures, code); found {
+		return refundFailures[reason][locale.Language]
+	}
 	for _, source := range codeSources(provider) {
 		if reason, found := findReason(source.RefundFailures, code); found {
 			return refundFailures[reason][locale.Language]

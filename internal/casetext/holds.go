@@ -11,21 +11,23 @@ func describeHold(cause i18n.Text) advice {
 	return advice{
 		i18n.Text{"Order is neither delivered nor refunded", "订单既未放行也未退款"},
 		i18n.Text{
-			"This order is not deliverable[, and you still have the rest of its payment ({amount})]. " +
-				cause[0] + "[ {unknown_remainder}][ {earlier}]",
-			"该订单不可发货[，其剩余款项（{amount}）仍在您的账户中]。" + cause[1] + "[{unknown_remainder}][{earlier}]",
+			"This order was held[, and you still have the rest of its payment ({owed})]. " + cause[0] +
+				"[ {unknown_remainder}][ Staff have written off {written_off}, which counts as returned.]",
+			"该订单被暂扣[，其剩余款项（{owed}）仍在您的账户中]。" + cause[1] +
+				"[{unknown_remainder}][已人工核销{written_off}，视为已退回。]",
 		},
-		i18n.Text{
-			"Check in {portal} what is left of the payment[ {trade_no}], " +
-				"and in your shop whether the goods were sent.\n" +
-				"Choose one. Deliver the order, in the console or with “payonce orders deliver”, and your shop is " +
-				"told to ship. Or refund the rest, or repay it in another way and record that, and this case closes " +
-				"by itself. Or close this case with the reason, if you keep the money or it has already gone back.",
-			"请在{portal}核对该笔付款[（交易号{trade_no}）]的剩余金额，并在店铺中确认是否已经发货。\n" +
-				"三选一：在控制台或用“payonce orders deliver”放行订单，系统会通知店铺发货；" +
-				"或退回剩余款项（也可线下退款并登记），本事项随后会自动关闭；如保留款项或款项已经退回，请填写原因并关闭本事项。",
-		},
+		decideHold,
 	}
+}
+
+var decideHold = i18n.Text{
+	"Check in {portal} what is left of the payment[ {trade_no}], and in your shop whether the goods were sent.\n" +
+		"Choose one. Deliver the order, in the console or with “payonce orders deliver”, and your shop is told to " +
+		"ship. Or refund the rest, or repay it in another way and record that, and this case closes by itself. " +
+		"Or write the rest off, if you keep the money or it has already gone back.",
+	"请在{portal}核对该笔付款[（交易号{trade_no}）]的剩余金额，并在店铺中确认是否已经发货。\n" +
+		"三选一：在控制台或用“payonce orders deliver”放行订单，系统会通知店铺发货；" +
+		"或退回剩余款项（也可线下退款并登记），本事项随后会自动关闭；如保留款项或款项已经退回，请核销剩余款项。",
 }
 
 var remainderIsUnknown = i18n.Text{
@@ -37,25 +39,4 @@ var remainderIsUnknown = i18n.Text{
 func (c Case) hasUnknownRemainder() bool {
 	return slices.Contains([]string{"unconfirmed", "resolved_case", "lost_commits"}, c.fact("cause")) ||
 		c.State != nil && c.State.UnknownRemainder
-}
-
-// EarlierCase is a resolved case of a held order. ResolvedBy is empty if the case closed by itself.
-type EarlierCase struct {
-	Kind       string `json:"kind"`
-	ResolvedBy string `json:"resolved_by,omitempty"`
-	Reason     string `json:"reason,omitempty"`
-}
-
-var (
-	closedByOperator = i18n.Text{"{actor} closed the case “{title}”: “{reason}”.", "{actor}关闭了事项“{title}”：“{reason}”。"}
-	closedByItself   = i18n.Text{"The case “{title}” closed by itself.", "事项“{title}”已自动关闭。"}
-)
-
-func (c EarlierCase) describe(locale i18n.Locale) string {
-	text := closedByOperator
-	if c.ResolvedBy == "" {
-		text = closedByItself
-	}
-	title := either(Title(c.Kind)[locale.Language], c.Kind)
-	return locale.Format(text, i18n.Facts{"title": title, "actor": c.ResolvedBy, "reason": c.Reason})
 }

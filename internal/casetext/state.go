@@ -14,16 +14,24 @@ type State struct {
 	// Returned is the amount that is refunded, being refunded or disputed. It counts only the payment that paid the
 	// order, not extra payments.
 	Returned int64 `json:"returned"`
+	// Follows is set if the case is about the debt or hold of the payment ChargeID. Resolving it then writes off
+	// AtStake. Owed is the debt, and CanDeliver means that delivering the order would end the debt or hold.
+	Follows    Follows `json:"follows,omitempty"`
+	ChargeID   string  `json:"charge_id,omitempty"`
+	Owed       int64   `json:"owed,omitempty"`
+	AtStake    int64   `json:"at_stake,omitempty"`
+	CanDeliver bool    `json:"can_deliver,omitempty"`
+	// WrittenOff is what staff have written off of the payment that the case is about.
+	WrittenOff int64 `json:"written_off,omitempty"`
 	// Extra is set only if the case is about an extra payment.
 	Extra Extra `json:"extra,omitempty"`
-	// Retrying means that the case's failed refund was sent again and has no result yet.
+	// Retrying means that a refund of the debt has no result yet.
 	Retrying bool `json:"retrying,omitempty"`
 	// Refunded and Disputed are the amounts of the refunds and disputes of the payment that the case is about. They
 	// include refunds and disputes that have no final result yet.
 	Refunded int64 `json:"refunded,omitempty"`
 	Disputed int64 `json:"disputed,omitempty"`
-	// If the case is about a failed refund, somebody may have refunded the buyer again to replace it. The field Later
-	// is the total amount of those replacement refunds. LaterRefunds lists their IDs, where known.
+	// LaterRefunds may have replaced the case's failed refund, because each has its amount. Later is their total.
 	Later        int64    `json:"later,omitempty"`
 	LaterRefunds []string `json:"later_refunds,omitempty"`
 	// FailureCode says why the latest attempt of the case's refund failed, or the latest refund of its extra payment.
@@ -31,11 +39,18 @@ type State struct {
 	// AfterLoss means that the database may have lost commits that recorded a repayment to the buyer, or the
 	// resolution of this case.
 	AfterLoss bool `json:"after_loss,omitempty"`
-	// UnknownRemainder means that the provider has reported a refund of a held or refused order without its amount.
+	// UnknownRemainder means that the provider has reported a refund without its amount.
 	UnknownRemainder bool `json:"unknown_remainder,omitempty"`
-	// Earlier is set only for a held order.
-	Earlier []EarlierCase `json:"earlier,omitempty"`
 }
+
+// Follows says which part of a payment's account a case is about.
+type Follows string
+
+// A debt is money that the buyer is owed. Under a hold, a person must first find out whether there is one.
+const (
+	Debt Follows = "debt"
+	Hold Follows = "hold"
+)
 
 // Extra says how an extra payment can be refunded. A payment is extra if it does not count towards its order, for
 // example because the order was already paid.
@@ -57,11 +72,9 @@ func (s *State) addFacts(locale i18n.Locale, c Case, facts i18n.Facts) {
 	gone := s.Refunded + s.Disputed
 	facts["gone"], facts["left"] = locale.Money(gone, c.Currency), locale.Money(max(s.OrderAmount-gone, 0), c.Currency)
 	facts["later_refunds"] = strings.Join(s.LaterRefunds, ", ")
-	var earlier []string
-	for _, closed := range s.Earlier {
-		earlier = append(earlier, closed.describe(locale))
+	if s.WrittenOff > 0 {
+		facts["written_off"] = locale.Money(s.WrittenOff, c.Currency)
 	}
-	facts["earlier"] = strings.Join(earlier, i18n.Text{" ", ""}[locale.Language])
 	if s.Action == Contest {
 		facts["refunded"] = locale.Money(s.Refunded, c.Currency)
 	}

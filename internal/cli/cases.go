@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/operator"
 )
@@ -22,7 +23,7 @@ func newCases() *cobra.Command {
 		Short: "List and resolve cases that need manual review",
 		Long:  casesHelp,
 	}
-	cmd.AddCommand(newCasesList(), newCasesResolve(), newCasesDeliver())
+	cmd.AddCommand(newCasesList(), newCasesResolve(), newCasesReopen(), newCasesDeliver())
 	return cmd
 }
 
@@ -71,17 +72,17 @@ func newCasesResolve() *cobra.Command {
 		Use:   "resolve CASE --reason WHY",
 		Short: "Mark a case as resolved",
 		Long: `Resolves the case with this ID, which ` + "`payonce cases list`" + ` prints. It moves no
-money and changes no order: follow the case's advice first. Resolving an
-order_held case means that you keep the money, and do not deliver the order.
+money: follow the case's advice first. Resolving the case of a debt or hold
+writes off its amount, which then counts as returned until "cases reopen".
 ` + casesHelp + `
 
 Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, resolved
 before, or no such case.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := strconv.ParseInt(args[0], 10, 64)
-			if err != nil || id < 1 {
-				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", terminal.Sanitize(args[0]))
+			id, err := parseCaseID(args[0])
+			if err != nil {
+				return err
 			}
 			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error { return b.resolveCase(cmd, desk, id) })
 		},
@@ -100,8 +101,10 @@ func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, id i
 	for _, c := range found {
 		if c.ResolvedAt == nil {
 			effect := "it will no longer raise alerts"
-			if c.Kind == operator.KindHeld {
-				effect = "you keep the money unless it has already gone back, and the order stays undeliverable"
+			if c.State != nil && c.State.Follows == casetext.Debt {
+				effect = "you write off " + amount(c.State.AtStake, c.Currency) + ", which then counts as returned"
+			} else if c.State != nil && c.State.Follows == casetext.Hold {
+				effect = "you write off whatever has not gone back, which then counts as returned to the buyer"
 			}
 			if adviceOn(c).UnknownRemainder {
 				delete(c.Detail, "amount")
@@ -120,12 +123,77 @@ func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, id i
 		operator.CaseAlreadyResolved: "was resolved before; `payonce cases list --state resolved` shows by whom and why",
 		operator.CaseNotFound:        "does not exist; `payonce cases list` prints those that are open",
 	}[outcome]
-	result := struct {
-		ID      int64             `json:"case_id"`
-		Outcome operator.Resolved `json:"outcome"`
-	}{id, outcome}
 	if why != "" {
-		return printRejection(cmd, result, fmt.Sprintf("case %d %s", id, why))
+		return printRejection(cmd, caseResult{ID: id, Outcome: outcome}, fmt.Sprintf("case %d %s", id, why))
 	}
-	return printResult(cmd, result, fmt.Sprintf("resolved case %d", id))
+	if found, err = desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1}); err != nil {
+		return err
+	}
+	message := fmt.Sprintf("resolved case %d", id)
+	if c := found[0]; c.WrittenOff > 0 {
+		message += ", and wrote off " + amount(c.WrittenOff, c.Currency)
+	}
+	return printResult(cmd, caseResult{id, outcome, found[0].WrittenOff}, message)
+}
+
+// caseResult is the output of a command that changes a case.
+type caseResult struct {
+	ID         int64             `json:"case_id"`
+	Outcome    operator.Resolved `json:"outcome"`
+	WrittenOff int64             `json:"written_off,omitempty"`
+}
+
+func parseCaseID(text string) (int64, error) {
+	id, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || id < 1 {
+		return 0, fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", terminal.Sanitize(text))
+	}
+	return id, nil
+}
+
+func newCasesReopen() *cobra.Command {
+	var b manualAction
+	cmd := &cobra.Command{
+		Use:   "reopen CASE --reason WHY",
+		Short: "Undo the write-off of a resolved case",
+		Long: `Undoes what resolving this case wrote off. The money is then owed or held again,
+under a new case, and can be refunded. Check first that nobody has returned it
+without a record. ` + casesHelp + `
+
+Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, or no such
+case with a write-off.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id, err := parseCaseID(args[0])
+			if err != nil {
+				return err
+			}
+			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error { return b.reopenCase(cmd, desk, id) })
+		},
+	}
+	b.flags(cmd)
+	return cmd
+}
+
+func (b *manualAction) reopenCase(cmd *cobra.Command, desk *operator.Desk, id int64) error {
+	found, err := desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1})
+	if err != nil {
+		return err
+	}
+	if len(found) > 0 && found[0].WrittenOff > 0 {
+		question := fmt.Sprintf("Undo the write-off of %s of order %s, so that it can be refunded.",
+			amount(found[0].WrittenOff, found[0].Currency), terminal.Sanitize(found[0].OrderID))
+		if err := b.confirm(cmd, question); err != nil {
+			return err
+		}
+	}
+	outcome, err := desk.ReopenCase(cmd.Context(), id, b.operation.Actor, b.operation.Reason)
+	if err != nil {
+		return err
+	}
+	result := caseResult{ID: id, Outcome: outcome}
+	if outcome != operator.CaseReopened {
+		return printRejection(cmd, result, fmt.Sprintf("there is no case %d with a write-off", id))
+	}
+	return printResult(cmd, result, fmt.Sprintf("undid the write-off of case %d", id))
 }

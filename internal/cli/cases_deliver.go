@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -26,7 +25,8 @@ func newCasesDeliver() *cobra.Command {
 		Short: "Redirect an undeliverable refund to another account",
 		Long: `Redirects the refund of a refund_undelivered case to another account. FILE
 holds the provider's own fields as a JSON object; docs/psp/wechat.md lists WeChat
-Pay's. Resolve the case once the refund has arrived.
+Pay's. The case closes when the refund arrives. If it goes to your own account,
+the buyer is still owed it, and the case refund_failed says so.
 
 The providers are configured by the environment, as for serve. ` + casesHelp + `
 
@@ -35,9 +35,9 @@ was changed: not confirmed, no such open case, or the account is rejected. After
 exit code 1, do not repay the buyer in another way. Running the command again is safe.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := strconv.ParseInt(args[0], 10, 64)
-			if err != nil || id < 1 {
-				return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", terminal.Sanitize(args[0]))
+			id, err := parseCaseID(args[0])
+			if err != nil {
+				return err
 			}
 			fields, err := readAccount(cmd, account)
 			if err != nil {
@@ -107,7 +107,7 @@ func (b *manualAction) deliver(cmd *cobra.Command, desk *operator.Desk, id int64
 	isUnsent := errors.Is(result.Err, psp.ErrNotRedirected)
 	isOnItsWay := result.Verdict == psp.Pending || result.Verdict == psp.Succeeded
 	switch {
-	case result.Undelivered:
+	case result.Destination == psp.Undelivered:
 		return exitError{exitRefused, fmt.Errorf("nothing was changed: the redirect was rejected: %s", reason)}
 	case isUnsent && result.Verdict == psp.Terminal:
 		return exitError{exitRefused, fmt.Errorf("nothing was changed: the refund has failed at the provider: %s", reason)}

@@ -75,7 +75,8 @@ func TestEveryCommandPrintsJSONAndCSV(t *testing.T) {
 	arguments := map[string]string{
 		"keys find": "shop", "keys apply": decisions + " --reason done", "keys erase-note": "shop none --reason done --yes",
 		"apikey create": "--merchant shop", "apikey revoke": apiKey.ID, "cases resolve": "1 --reason done --yes", "detach-copy": "--yes",
-		"keys show": "shop " + key.Key, "keys release": "shop none --reason done", "keys resolve": "shop none --moved --reason done",
+		"cases reopen": "1 --reason done --yes",
+		"keys show":    "shop " + key.Key, "keys release": "shop none --reason done", "keys resolve": "shop none --moved --reason done",
 		"keys forget": "shop none --reason done --yes", "orders end-charge": "order-1 --reason done --yes",
 		"orders deliver": "order-1 --reason done --yes", "orders refuse": "order-1 --reason done --yes",
 		"orders record-repayment": "order-1 1.00 --reference bank-1 --reason done --yes", "orders reverse-repayment": "order-1 --reference bank-1 --reason done --yes",

@@ -141,10 +141,8 @@ func newOrdersList() *cobra.Command {
 	return l.command(&cobra.Command{
 		Short: "List orders, newest first",
 		Long: `Lists orders, newest first, and says whether each is deliverable.
---state owed lists the orders whose buyers are owed money: refused orders that
-are not refunded yet, refunds that did not arrive, and second or late payments.
-The amount and the provider are the order's own, not those of the debt. Read
-"payonce orders show" before you repay anything.`,
+--state owed lists each payment whose buyer is owed money. The amount is then
+the debt, and the provider is that payment's.`,
 	})
 }
 

@@ -13,11 +13,10 @@ import (
 
 // decisionResults complete a sentence that begins with the order's name.
 var decisionResults = map[operator.OrderOutcome]string{
-	operator.OrderDelivered: "is released, and its shop is told to deliver.",
+	operator.OrderDelivered: "is released.",
 	operator.OrderRefused:   "is refused.",
 	operator.OrderUnchanged: "is unchanged.",
 	"undeliverable":         "is not released.",
-	"case_open":             "is not released: resolve the case about its refund first.",
 	"changed":               "is not released, because it has just changed: read it again.",
 	"recovering":            "is not released: the database may have lost a refund. Try again in a few minutes.",
 	"order_unknown":         "does not exist.",
@@ -26,10 +25,11 @@ var decisionResults = map[operator.OrderOutcome]string{
 func newOrdersDeliver() *cobra.Command {
 	return newOrderDecision(&cobra.Command{
 		Use:   "deliver ORDER --reason WHY",
-		Short: "Release a held order for delivery",
-		Long: `Ends the hold of an order that has an order_held case, even a resolved one. The
-order becomes deliverable, and its shop gets order_deliverable, or its first
-order_confirmation. Connect as the owner of the schemas.
+		Short: "Withdraw an order's debt or end its hold, and deliver it",
+		Long: `Withdraws a refund that the order's own payment still owes, and ends its hold. If
+the order was not deliverable, even after a write-off, its shop gets
+order_deliverable, or its first order_confirmation. Connect as the owner of the
+schemas.
 
 Exit code: 0 deliverable, 1 failed, 2 nothing was changed: not confirmed, no
 such order, --merchant is needed, or something else prevents its delivery.`,
@@ -47,6 +47,10 @@ func (b *manualAction) deliverOrder(
 		if !order.KnowsRemainder() {
 			question = fmt.Sprintf("Tell the shop to deliver order %s, although all of its payment may have gone back.",
 				terminal.Sanitize(order.ID))
+		}
+		if seen.Owed > 0 {
+			question = fmt.Sprintf("Withdraw the refund of %s, and let the shop deliver order %s.",
+				amount(seen.Owed, order.Currency), terminal.Sanitize(order.ID))
 		}
 		if err := b.confirm(cmd, question); err != nil {
 			return "", err

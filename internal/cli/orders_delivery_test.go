@@ -22,7 +22,7 @@ func TestOrdersDeliverAndRefuse(t *testing.T) {
 		'shop', 'k', 'POST /v1/charges', sha256('a'), 'tea', 'ch_tea', 'stripe', 1000, 'USD', 'tea', 'tea', false)`)
 	pgtest.RunScript(t, conn, `SELECT payments.finish_attempt('shop', 'k', `+
 		read("SELECT fence::text FROM payments.movements")+
-		`, 'tea', 'ch_tea', '{"result": "succeeded"}', 'succeeded', 201)`)
+		`, 'tea', 'ch_tea', '{"result": "succeeded", "amount": 1000, "currency": "USD"}', 'succeeded', 201)`)
 	findCase := func() string { return read("SELECT case_id::text FROM payments.cases WHERE resolved_at IS NULL") }
 	run := func(want int, args ...string) string {
 		t.Helper()
@@ -37,11 +37,14 @@ func TestOrdersDeliverAndRefuse(t *testing.T) {
 	act(0, "orders", "record-repayment", "tea", "10.00", "--reference", "T1")
 	act(0, "orders", "reverse-repayment", "tea", "--reference", "T1")
 	require.Regexp(t, `tea .* no: refund_failed`, run(0, "orders", "list", "--state", "owed"))
-	require.Contains(t, act(exitRefused, "orders", "deliver", "tea"), "resolve the case about its refund first")
+	first := findCase()
+	require.Contains(t, run(exitRefused, "cases", "resolve", first, "--reason", "r"), "you write off 10.00 USD")
+	require.Contains(t, act(0, "cases", "resolve", first), "wrote off 10.00 USD")
+	run(exitRefused, "cases", "reopen", first, "--reason", "not confirmed")
+	act(0, "cases", "reopen", first)
+	act(exitRefused, "cases", "reopen", first)
 	act(0, "cases", "resolve", findCase())
-	require.Contains(t, run(exitRefused, "cases", "resolve", findCase(), "--reason", "r"), "you keep the money")
-	act(0, "cases", "resolve", findCase())
-	require.Contains(t, run(0, "orders", "show", "tea"), "is not refunded. Ann decided that.")
+	require.Contains(t, run(0, "orders", "show", "tea"), "is written off. Ann decided that.")
 
 	run(exitRefused, "orders", "deliver", "tea", "--reason", "not confirmed")
 	require.Contains(t, act(0, "orders", "deliver", "tea"), "Deliverable. Nothing has to be done.")

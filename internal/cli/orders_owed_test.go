@@ -18,7 +18,8 @@ func payTea(t *testing.T, db *pgtest.DB, evidence string) func(args ...string) s
 		'shop', 'k', 'POST /v1/charges', sha256('a'), 'tea', 'ch_tea', 'stripe', 1000, 'USD', 'tea', 'tea', false)`)
 	require.NoError(t, conn.QueryRow(t.Context(), "SELECT fence::text FROM payments.movements").Scan(&fence))
 	pgtest.RunScript(t, conn,
-		`SELECT payments.finish_attempt('shop', 'k', `+fence+`, 'tea', 'ch_tea', '`+evidence+`', 'succeeded', 201)`)
+		`SELECT payments.finish_attempt('shop', 'k', `+fence+`, 'tea', 'ch_tea',
+			'{"amount": 1000, "currency": "USD"}'::jsonb || '`+evidence+`', 'succeeded', 201)`)
 	return func(args ...string) string {
 		text, _ := command(t, "no\n", append(args, "--reason", "r", "--database-url", db.URL)...)
 		return text
@@ -37,8 +38,9 @@ func TestRecordingARepaymentWarnsOfAnAutomaticRefund(t *testing.T) {
 		VALUES ('ch_2', 'charge', 'tea', NULL, 'shop', '', 0, 'alipay', 1000, 'USD', 'external', 'succeeded', NULL,
 		        now(), now()),
 		       ('rf_2', 'refund', 'tea', 'ch_2', 'shop', '', 0, 'alipay', 1000, 'USD', 'automatic', 'in_doubt', now(),
-		        now(), now())`)
-	require.Regexp(t, `(?s)keeps sending the refund of an extra payment of US\$10\.00.*Record that`, run(record...))
+		        now(), now());
+		SELECT payments.open_account('shop', 'ch_2')`)
+	require.Regexp(t, `(?s)US\$10\.00 of this payment is still being refunded.*the extra payment ch_2`, run(record...))
 }
 
 func TestDecisionsStateNoRemainderThatIsUnknown(t *testing.T) {
@@ -50,7 +52,6 @@ func TestDecisionsStateNoRemainderThatIsUnknown(t *testing.T) {
 		require.NoError(t, db.Conn(t).QueryRow(t.Context(), sql).Scan(&id))
 		return id
 	}
-	run("cases", "resolve", findCase(), "--yes")
 	for _, question := range []string{run("orders", "deliver", "tea"), run("cases", "resolve", findCase())} {
 		require.Contains(t, question, "gone back")
 		require.NotRegexp(t, `10\.00|amount`, question)

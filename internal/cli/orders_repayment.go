@@ -12,20 +12,16 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/timeline"
-	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 var repaymentRefusals = map[string]string{
-	"order_not_paid":     "the order is not paid",
-	"reference_used":     "that reference has another amount, so reverse it first; or this repayment was reversed, so add --again",
-	"refund_in_progress": "a refund of the order is being sent or is in doubt: wait for its result first",
-	"exceeds_payment":    "with the order's other refunds, this is more than the buyer paid",
-	"gone":               "the order has no repayment with that reference",
+	"order_not_paid":  "the order is not paid",
+	"reference_used":  "that reference has another amount, so reverse it first; or this repayment was reversed, so add --again",
+	"charge_needed":   "several payments of the order are owed, so name one with --charge",
+	"charge_unknown":  "--charge names no payment of this order",
+	"exceeds_payment": "this is more than the buyer paid",
+	"gone":            "the order has no repayment with that reference",
 }
-
-const awaitedRefundWarning = "Warning: payonce keeps sending the refund of an extra payment of %s. A repayment " +
-	"counts against the order's own payment, so the buyer would get both back.\n"
 
 // repaymentCommand holds the flags that record-repayment and reverse-repayment share.
 type repaymentCommand struct {
@@ -65,10 +61,6 @@ func printRepayment(cmd *cobra.Command, order operator.Order, result operator.Re
 	if !result.IsRecorded() {
 		return printRejection(cmd, printed, repaymentRefusals[result.Outcome])
 	}
-	if result.Pending > 0 {
-		cmd.PrintErrf("Warning: %s of this order is still being refunded. If that succeeds, the buyer is repaid twice, and a case opens.\n",
-			i18n.Locale{}.Money(result.Pending, order.Currency))
-	}
 	if result.Outcome == "exists" {
 		verb = "already " + verb
 	}
@@ -78,27 +70,28 @@ func printRepayment(cmd *cobra.Command, order operator.Order, result operator.Re
 
 func newOrdersRecordRepayment() *cobra.Command {
 	var again bool
+	var chargeID string
 	var c repaymentCommand
 	cmd := &cobra.Command{
 		Use:   "record-repayment ORDER AMOUNT --reference REFERENCE --reason WHY",
 		Short: "Record that the buyer was repaid outside the provider",
 		Long: `Records money that you have sent to the buyer yourself, such as by bank transfer.
 AMOUNT is a decimal in the order's currency, such as 12.34. It counts as a refund
-of the order, and the shop gets refund_notice. It replaces a queued refund of that
-amount, or else the newest failed one, and closes its case. No money moves, and
+of the payment that is owed, or else of the order's own, and pays its debt first.
+For the order's own payment, the shop gets refund_notice. It replaces a queued
+refund of that amount, or else the newest failed one. No money moves, and
 repeating the command with the same --reference changes nothing. Do not record a
 refund from the provider's dashboard. Connect as the owner of the schemas.
 
 To correct a record, reverse it and record the right amount under the same
 reference.
 
-A refund that the provider has accepted cannot be stopped, so send no money while
-one is pending. If you have, the command warns, and that refund's success opens
+A refund that has reached the provider cannot be stopped, so send no money while
+one has no result. If you have, the command warns, and that refund's success opens
 the case refunded_twice.
 
 Exit code: 0 recorded now or before, 1 failed, 2 nothing was changed: not confirmed,
-no such paid order, a refund is being sent or is in doubt, or the amount or
-reference is refused.`,
+no such paid order, --charge is needed, or the amount or reference is refused.`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return c.withOrder(cmd.Context(), args[0], func(desk *operator.Desk, order operator.Order, repayment operator.Repayment) error {
@@ -109,19 +102,15 @@ reference is refused.`,
 				if repayment.Amount = amount.Amount; again {
 					repayment.Reversals = new(order.CountReversals(repayment.Reference))
 				}
-				if result, err := desk.CheckRepayment(cmd.Context(), order, repayment); err != nil {
+				repayment.ChargeID = chargeID
+				checked, err := desk.CheckRepayment(cmd.Context(), order, repayment)
+				if err != nil {
 					return err
-				} else if !result.IsRecorded() {
-					return printRepayment(cmd, order, result, "recorded")
+				} else if !checked.IsRecorded() {
+					return printRepayment(cmd, order, checked, "recorded")
 				}
-				if awaited := order.SumAwaitedRefunds(); awaited > 0 {
-					cmd.PrintErrf(awaitedRefundWarning, i18n.Locale{}.Money(awaited, order.Currency))
-				}
-				if order.DecideRefundRemedy() == psp.FindEarlierRefund {
-					cmd.PrintErrln("Warning:", timeline.MayBeRepaid[i18n.English])
-				}
-				question := fmt.Sprintf("Record that %s of order %s went back to the buyer.",
-					i18n.Locale{}.Money(amount.Amount, amount.Currency), terminal.Sanitize(order.ID))
+				repayment.ChargeID = checked.ChargeID
+				question := describeRepayment(cmd, order, repayment, checked.Pending)
 				if err := c.confirm(cmd, question); err != nil {
 					return err
 				}
@@ -133,9 +122,31 @@ reference is refused.`,
 			})
 		},
 	}
+	cmd.Flags().StringVar(&chargeID, "charge", "", "the payment that was repaid; needed only if several are owed")
 	cmd.Flags().BoolVar(&again, "again", false, "record it although the same reference and amount were reversed")
 	c.addFlags(cmd)
 	return cmd
+}
+
+// describeRepayment returns what the operator must confirm, and warns if the buyer may have that money already.
+func describeRepayment(cmd *cobra.Command, order operator.Order, repayment operator.Repayment, pending int64) string {
+	account, which := order.FindAccount(repayment.ChargeID), "the extra payment "+repayment.ChargeID+" of order"
+	if order.PaidChargeID != nil && account.ChargeID == *order.PaidChargeID {
+		which = "order"
+	}
+	if pending > 0 {
+		cmd.PrintErrf("Warning: %s of this payment is still being refunded. If that succeeds, the buyer is repaid "+
+			"twice, and a case opens.\n", i18n.Locale{}.Money(pending, order.Currency))
+	}
+	if account.MayBeRepaid() {
+		cmd.PrintErrln("Warning: the provider reports that money has gone back already. Check its dashboard.")
+	}
+	if account.WrittenOff > 0 {
+		cmd.PrintErrf("Warning: %s is written off, and counts as returned already. If that was this transfer, "+
+			"run `payonce cases reopen` first.\n", amount(account.WrittenOff, order.Currency))
+	}
+	return terminal.Sanitize(fmt.Sprintf("Record that %s of %s %s went back to the buyer.",
+		i18n.Locale{}.Money(repayment.Amount, order.Currency), which, order.ID))
 }
 
 func newOrdersReverseRepayment() *cobra.Command {
@@ -144,8 +155,9 @@ func newOrdersReverseRepayment() *cobra.Command {
 		Use:   "reverse-repayment ORDER --reference REFERENCE --reason WHY",
 		Short: "Reverse a recorded repayment that came back or was a mistake",
 		Long: `Fails a repayment of record-repayment, because the transfer came back or the record
-was a mistake. Its amount can be refunded again, the shop gets refund_failed, and
-that case opens. Connect as the owner of the schemas.
+was a mistake. Its amount is then owed, the shop gets refund_failed, and a case
+opens. If nothing is owed, withdraw the debt with "orders deliver".
+Connect as the owner of the schemas.
 
 Exit code: 0 reversed now or before, 1 failed, 2 nothing was changed: not confirmed,
 or no such order or repayment.`,

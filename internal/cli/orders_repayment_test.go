@@ -12,7 +12,8 @@ func TestOrdersRecordAndReverseARepayment(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
 	pgtest.RunScript(t, db.Conn(t), `
-		SELECT payments.finish_attempt('shop', 'k', r.fence, 'tea', 'ch_tea', '{"result": "succeeded"}', 'succeeded', 201)
+		SELECT payments.finish_attempt('shop', 'k', r.fence, 'tea', 'ch_tea',
+		       '{"result": "succeeded", "amount": 1000, "currency": "USD"}', 'succeeded', 201)
 		  FROM payments.start_charge('shop', 'k', 'POST /v1/charges', sha256('a'), 'tea', 'ch_tea', 'stripe', 1000, 'USD', 'tea', 'tea', false) AS r`)
 	run := func(want int, args ...string) string {
 		t.Helper()

@@ -100,10 +100,10 @@ func (silent) Numbers(string) psp.Numbers { return psp.Numbers{} }
 
 func (silent) Policy() psp.Policy { return psp.Policy{} }
 
-func (s silent) Query(ctx context.Context, _ psp.Trade) psp.Result {
+func (s silent) Query(ctx context.Context, _ psp.Trade) psp.ChargeResult {
 	s.asked <- struct{}{}
 	<-ctx.Done()
-	return psp.Result{}
+	return psp.ChargeResult{}
 }
 
 // At shutdown, the reconciler's provider calls are cancelled after --stop-within, just as requests are. A provider

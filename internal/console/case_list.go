@@ -76,3 +76,21 @@ func (c *Console) resolveCase(v *visit) error {
 	}
 	return v.redirectWithNotice(notice, orderURL(v.merchant(), orderID))
 }
+
+// reopenCase undoes the write-off of a closed case.
+func (c *Console) reopenCase(v *visit) error {
+	one, err := v.findCase(v.form.Get("case"))
+	if err != nil {
+		return err
+	}
+	reason := strings.TrimSpace(v.form.Get("reason"))
+	if n := utf8.RuneCountInString(reason); n < 1 || n > 1000 || !storable(reason) {
+		return rejection{http.StatusUnprocessableEntity, "end_need_reason"}
+	}
+	outcome, err := c.desk.ReopenCase(v.r.Context(), one.ID, v.person, reason)
+	if err != nil {
+		return err
+	}
+	c.Log.InfoContext(v.r.Context(), "reopened a case", "operator", v.person, "case_id", one.ID, "outcome", outcome)
+	return v.redirectWithNotice("case_"+string(outcome), orderURL(one.Merchant, one.OrderID))
+}

@@ -41,9 +41,13 @@ var caseTexts = map[string]i18n.Text{
 		"The case “%s” is open on this order. Read its advice before you refund.", "该订单有待处理事项“%s”，退款前请先阅读其处理办法。",
 	},
 
-	"event.charge_submitted": {"Payment submitted, awaiting its money", "付款已提交，等待到账"},
-	"event.charge_reversing": {"Reversal requested", "已请求撤销"},
-	"state.submitted":        {"awaiting money", "等待到账"},
+	"destination.waiting":  {"cannot reach the buyer", "无法退给买家"},
+	"destination.merchant": {"to your own account", "退至商户账户"},
+
+	"event.refund_redirected": {"Refund sent to the merchant", "退款改退至商户"},
+	"event.charge_submitted":  {"Payment submitted, awaiting its money", "付款已提交，等待到账"},
+	"event.charge_reversing":  {"Reversal requested", "已请求撤销"},
+	"state.submitted":         {"awaiting money", "等待到账"},
 	"open.charge_submitted": {
 		"The buyer has submitted %s with %s. A voucher, bank transfer or bank debit can take days, so wait for the money.",
 		"买家已提交付款 %s（%s）。凭单、银行转账或银行扣款可能需要数天，请等待到账。",

@@ -27,18 +27,22 @@ type caseCard struct {
 	Refunds, Acts bool
 	// RefundsExtra means that the case has a button that refunds its extra payment.
 	RefundsExtra bool
-	// Delivers means that the case is a held order's, and that nothing else prevents the delivery.
+	// Delivers means that delivering the order would end the case's debt or hold.
 	Delivers bool
-	// Keeps names the texts of the form that closes a held order's case. It is empty for other cases.
-	Keeps string
-	Token string
+	// Repays is the payment whose debt or hold the case is about, so that a transfer can be recorded for it.
+	Repays string
+	// Closes names the texts of the form that closes the case. It is empty if that writes nothing off.
+	Closes string
+	// Reopens means that the user may undo the write-off of this closed case.
+	Reopens bool
+	Token   string
 }
 
 // advisesRefund reports whether a case advises refunding the payment that paid the order. Only that payment can be
 // refunded with the form on the order page. An extra payment, such as a second one, cannot.
 func advisesRefund(one operator.Case, action casetext.Action) bool {
 	return action == casetext.RefundAgain || action == casetext.DeliverOrRefund || action == casetext.DecideHold ||
-		one.Kind == "unknown_payment"
+		one.Kind == "unknown_payment" || one.Kind == "refusal_blocked" && action == casetext.Investigate
 }
 
 func (v *visit) card(one operator.Case) caseCard {
@@ -52,11 +56,11 @@ func (v *visit) card(one operator.Case) caseCard {
 	}
 	card.RefundsExtra = card.Acts && v.Refund != nil && extra == casetext.ExtraRefundable && !card.RulesOutExtraRefund
 	card.Refunds = card.Acts && advisesRefund(one, card.Action) && v.Refund != nil && one.Known
-	card.Delivers = card.Acts && card.Action == casetext.DecideHold
-	if one.Kind == operator.KindHeld {
-		card.Keeps = "keep"
+	card.Reopens = v.canWrite && one.WrittenOff > 0
+	if one.State != nil && one.State.Follows != "" {
+		card.Delivers, card.Repays, card.Closes = one.State.CanDeliver, one.State.ChargeID, "write_off"
 		if card.UnknownRemainder {
-			card.Keeps = "keep_unknown"
+			card.Closes = "write_off_unknown"
 		}
 	}
 	card.Urgent = card.Acts && !card.Due.IsZero() && time.Until(card.Due) < urgentWithin

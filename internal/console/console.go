@@ -170,6 +170,7 @@ func (c *Console) routePayments(router *mux.Router, get []string) {
 	router.HandleFunc(Root+"/{decision:deliver|refuse}", c.requireWrite(c.confirmDecision)).Methods(get...)
 	router.HandleFunc(Root+"/{decision:deliver|refuse}", c.requireWrite(c.decideOrder)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/case", c.requireWrite(c.resolveCase)).Methods(http.MethodPost)
+	router.HandleFunc(Root+"/reopen", c.requireWrite(c.reopenCase)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath, c.requireWrite(c.uploadStatement)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath+"/empty", c.requireWrite(c.declareEmpty)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath+"/sign-off", c.requireWrite(c.signOffMonth)).Methods(http.MethodPost)

@@ -48,7 +48,7 @@ func (c *Console) confirmDecision(v *visit) error {
 	})
 }
 
-// decideOrder delivers a held order, or refuses an order. Submitting the form twice is harmless.
+// decideOrder delivers an order that has a debt or hold, or refuses an order. Submitting the form twice is harmless.
 func (c *Console) decideOrder(v *visit) error {
 	return v.findDecision(v.form, func(body decisionBody) (err error) {
 		ctx, order := v.r.Context(), body.Order
@@ -61,6 +61,7 @@ func (c *Console) decideOrder(v *visit) error {
 			var seen operator.Hold // An unreadable number matches no hold.
 			seen.CaseID, _ = strconv.ParseInt(v.form.Get("case"), 10, 64)
 			seen.Amount, _ = strconv.ParseInt(v.form.Get("left"), 10, 64)
+			seen.Owed, _ = strconv.ParseInt(v.form.Get("owed"), 10, 64)
 			outcome, err = c.desk.DeliverOrder(ctx, order, seen, v.person, body.Reason)
 		} else {
 			outcome, err = c.desk.RefuseOrder(ctx, order, v.person, body.Reason)
@@ -80,24 +81,33 @@ var deliveryTexts = map[string]i18n.Text{
 	"deliver_open":  {"Deliver…", "放行发货…"},
 	"deliver_title": {"Deliver order %s?", "确认放行订单 %s？"},
 	"deliver_hint": {
-		"The order becomes deliverable, and your shop is told to ship it. You keep what is left of the payment.",
-		"订单将变为可发货，系统会通知店铺发货。剩余款项归您所有。",
+		"The order is deliverable afterwards, and your shop is told to ship it if it was not. " +
+			"You keep what is left of the payment, and the buyer is owed none of it.",
+		"放行后订单可以发货；如此前不可发货，系统会通知店铺发货。剩余款项归您所有，不再退给买家。",
 	},
+	"deliver_owed": {"Refund that you withdraw", "撤回的退款"},
 	"deliver_left": {"Left of the payment", "剩余款项"},
 	"deliver_unknown": {
 		"Not known, and possibly nothing. Look the payment up at the provider.", "未知，可能已全部退回。请到支付渠道查询该笔付款。",
 	},
 	"deliver": {"Deliver the order", "放行订单"},
 
-	"keep_open": {"Keep the money…", "保留款项…"},
-	"keep_why":  {"Why is the order neither delivered nor refunded? It stays on record.", "为何既不发货也不退款？原因将永久保存。"},
-	"keep":      {"Keep the money", "保留款项"},
-
-	"keep_unknown_open": {"Close: kept or already returned…", "关闭：保留款项或已退回…"},
-	"keep_unknown_why": {
+	"write_off_open": {"Write off…", "核销…"},
+	"write_off_why": {
+		"Why does this money not go back through payonce? It then counts as returned. The reason stays on record.",
+		"为何不通过本系统退回这笔款项？核销后视为已退回，原因将永久保存。",
+	},
+	"write_off":              {"Write it off", "核销"},
+	"write_off_unknown_open": {"Close: kept or already returned…", "关闭：保留款项或已退回…"},
+	"write_off_unknown_why": {
 		"Do you keep the rest, or has all the money gone back? It stays on record.", "是保留剩余款项，还是款项已全部退回？原因将永久保存。",
 	},
-	"keep_unknown": {"Close the case", "关闭事项"},
+	"write_off_unknown":          {"Close the case", "关闭事项"},
+	"reopen_open":                {"Undo the write-off…", "撤销核销…"},
+	"reopen":                     {"Undo the write-off", "撤销核销"},
+	"done.case_reopened":         {"The write-off is undone.", "已撤销核销。"},
+	"done.case_unchanged":        {"Nothing was changed: this case has no write-off.", "未作更改：该事项没有核销。"},
+	"event.operator_reopen_case": {"Write-off undone by an operator", "人工撤销核销"},
 
 	"refuse_open":  {"Refuse the order…", "拒绝订单…"},
 	"refuse_title": {"Refuse order %s?", "确认拒绝订单 %s？"},
@@ -108,10 +118,9 @@ var deliveryTexts = map[string]i18n.Text{
 	},
 	"refuse": {"Refuse the order", "拒绝订单"},
 
-	"done.deliver_delivered":     {"The order is released, and your shop is told to deliver.", "订单已放行，系统会通知店铺发货。"},
+	"done.deliver_delivered":     {"The order is released for delivery.", "订单已放行。"},
 	"done.deliver_exists":        {"The order is deliverable already.", "该订单已可发货。"},
 	"done.deliver_undeliverable": {"Nothing was changed: this order cannot be released now.", "未作更改：该订单目前无法放行。"},
-	"done.deliver_case_open":     {"Nothing was changed: close the case about the refund first.", "未作更改：请先处理退款事项。"},
 	"done.deliver_changed": {
 		"Nothing was changed: the order has changed since you opened the page.", "未作更改：打开页面后，该订单已有变化。",
 	},

@@ -223,7 +223,7 @@ func readCases(v *visit, query operator.Query, body *listBody) (string, error) {
 	}
 	body.Cases = v.cards(page.Rows)
 	for i := range body.Cases {
-		body.Cases[i].Selectable = body.Cases[i].Acts && len(body.Cases) > 1
+		body.Cases[i].Selectable = body.Cases[i].Acts && body.Cases[i].Closes == "" && len(body.Cases) > 1
 	}
 	if query.State == "open" && query.Provider == "" && body.From+body.To == "" { // the counts per kind ignore these filters
 		body.Kinds, _, err = v.countCases(body.Merchant, body.Kind)

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"net/http"
@@ -30,8 +31,7 @@ type orderBody struct {
 	// send refunds.
 	Refund *refundForm
 	// Repayment is the form that records money returned in another way, such as by bank transfer. It is nil if the
-	// order is unpaid or the user is read-only. It is also nil for a fully refunded order, except to show a rejected
-	// form.
+	// order has no payment or the user is read-only.
 	Repayment *repaymentForm
 	Days      []day
 	Events    []outbox.Delivery
@@ -116,7 +116,8 @@ func (v *visit) orderPage(status int, order operator.Order, refund refundForm) e
 		refund.Warnings = v.warnOfCases(order)
 		body.Refund = &refund
 	}
-	if v.canWrite && order.PaidChargeID != nil && (order.Refunded < order.Amount || v.repayment.Problem != "") {
+	if v.canWrite && len(order.Payments) > 0 {
+		v.repayment.ChargeID = cmp.Or(v.repayment.ChargeID, v.r.URL.Query().Get("repay"))
 		body.Repayment = &v.repayment
 	}
 	if id := v.r.URL.Query().Get("refund"); id != "" && status == http.StatusOK {
@@ -128,10 +129,9 @@ func (v *visit) orderPage(status int, order operator.Order, refund refundForm) e
 		}
 	}
 	for _, one := range order.Cases {
-		if one.ResolvedAt == nil {
+		if one.ResolvedAt == nil || one.WrittenOff > 0 {
 			card := v.card(one)
 			card.Link, card.Refunds = false, card.Refunds && body.Refund != nil
-			card.Delivers = card.Delivers && order.Hold != nil
 			body.Cases = append(body.Cases, card)
 		}
 	}

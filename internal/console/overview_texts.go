@@ -42,9 +42,7 @@ var overviewTexts = map[string]i18n.Text{
 	"list_reason":  {"Reason: %s", "原因：%s"},
 	"list_total":   {"%d × %s", "%d 笔%s"},
 	"list_owed": {
-		"Each row has the order's own amount and provider. The buyer may be owed less, or at another provider. " +
-			"Open the order before you repay anything.",
-		"每行显示的是订单本身的金额和支付渠道。应退金额可能更少，也可能涉及其他渠道。退款前请先打开订单查看。",
+		"Each row is a payment, with the amount that its buyer is owed.", "每行是一笔付款，金额为应退给买家的款项。",
 	},
 	"list_too_long": {
 		"The list is too long to add up. Choose fewer days, or download it as CSV.", "记录过多，无法合计。请缩小日期范围，或下载 CSV。",

@@ -34,15 +34,15 @@ func TestFormsWarnWhileAnExtraPaymentAwaitsItsRefund(t *testing.T) {
 	const warning = "Do not use this form for the extra payment of ¥10.50"
 	order := ann.get("/console/order?id=order-1")
 	require.Regexp(t, `(?s)2C2P has not accepted the refund of ¥10\.50 yet.*Do not repay the buyer.*`+
-		warning+`.*Record a repayment.*`+warning, order.text())
+		warning, order.text())
 	require.NotContains(t, order.text(), "Nobody knows")
 	require.Contains(t, ann.fill(order, "1").text(), warning)
 	repayment := url.Values{"amount": {"10.50"}, "reference": {"T1"}, "reason": {"paid twice"}}
 	confirmation := ann.submit(order, "/console/repayment", repayment)
 	require.Equal(t, "Record a repayment of ¥10.50?", confirmation.title())
-	require.Contains(t, confirmation.text(), warning)
-	require.Regexp(t, `(?s)the order's own amount and provider.*order-1`, ann.get("/console/orders?state=owed").text())
-	require.NotContains(t, ann.get("/console/orders").text(), "own amount")
+	require.Regexp(t, `(?s)¥10\.50 of this order is still being refunded.*Extra payment with 2C2P`, confirmation.text())
+	require.Regexp(t, `(?s)its buyer is owed.*order-1.*2C2P`, ann.get("/console/orders?state=owed").text())
+	require.NotContains(t, ann.get("/console/orders").text(), "its buyer is owed")
 	require.Contains(t, ann.get("/console/order?id=order-1&lang=zh").text(), "请勿用此表单处理多付的 ¥10.50")
 }
 
@@ -66,7 +66,7 @@ func TestHeldOrderShowsNoRemainderThatIsUnknown(t *testing.T) {
 	h.showWeChatCode()
 	require.NoError(t, h.simulator.Act("wechat", "order-1", "pay"))
 	require.NoError(t, h.simulator.RefundInWalletDashboard("wechat", "order-1", 1050))
-	page := ann.submit(h.askAboutCharge(ann), "/console/case", url.Values{"reason": {"looked it up"}})
+	page := h.askAboutCharge(ann)
 	require.Contains(t, page.text(), "Close: kept or already returned…")
 	require.NotContains(t, page.text(), "you still have")
 
@@ -74,4 +74,30 @@ func TestHeldOrderShowsNoRemainderThatIsUnknown(t *testing.T) {
 	require.Regexp(t, `Left of the payment\s*Not known`, confirmation.text())
 	delivered := ann.submit(confirmation, "/console/deliver", url.Values{"reason": {"the buyer paid in cash"}})
 	require.Contains(t, delivered.text(), "The order is released")
+}
+
+func TestRejectedRefundIsOwedUntilStaffDecide(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	order := h.paidOrder(ann, "order-1")
+	require.NoError(t, h.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "refund", Fault: "low_balance"}))
+	order = ann.submit(ann.fill(order, "3"), "/console/refund", nil)
+	require.Regexp(t, `(?s)The buyer is owed ¥3\.00.*Deliver….*Refund.*Record a transfer….*Write off…`, order.text())
+	require.NotRegexp(t, `Nothing has to be done|It is done`, order.text())
+	require.Regexp(t, `(?s)order-1.*¥3\.00`, ann.get("/console/orders?state=owed").text())
+	require.Contains(t, ann.get("/console/order?id=order-1&lang=zh").text(), "应退给买家¥3.00")
+
+	reason := url.Values{"reason": {"store credit"}}
+	order = ann.submit(ann.get("/console/order?id=order-1&lang=en"), "/console/case", reason)
+	require.Contains(t, order.text(), "and wrote off ¥3.00: store credit")
+	require.NotContains(t, ann.get("/console/orders?state=owed").text(), "order-1")
+	order = ann.submit(order, "/console/reopen", reason)
+	require.Contains(t, order.text(), "The buyer is owed ¥3.00")
+
+	order = ann.submit(ann.fill(order, "1"), "/console/refund", nil)
+	require.Contains(t, order.text(), "The buyer is owed ¥2.00")
+	confirmation := ann.get("/console/deliver?order=order-1")
+	require.Regexp(t, `Refund that you withdraw\s*¥2\.00`, confirmation.text())
+	require.Contains(t, ann.submit(confirmation, "/console/deliver", reason).text(), "Nothing has to be done")
 }

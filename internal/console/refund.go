@@ -161,22 +161,18 @@ func (c *Console) refund(v *visit) error {
 	if err := c.desk.NoteRefund(ctx, order, form.ID, v.person, form.Reason); err != nil {
 		return err
 	}
-	refundID := chooseRefundID(order, form.ID, amount.Amount)
-	if chosen, _ := refundOf(order, refundID); chosen.Status == "failed" {
-		// The form would retry a failed refund. But the buyer may already have received that money in another way,
-		// such as by bank transfer. The failed refund is then settled, and a retry of it would be refused. In that
-		// case, treat the form as a request for an additional refund, and use a new ID.
-		if isReplaced, err := c.desk.IsRefundReplaced(ctx, order, refundID); err != nil {
-			return err
-		} else if isReplaced {
-			refundID = form.ID
-		}
-	}
 	hash := sha256.Sum256(body)
-	result, err := c.Refund(ctx, payments.RefundRequest{
+	request := payments.RefundRequest{
 		Guard:   guard.Request{Scope: order.Merchant, Key: keyPrefix + form.ID, Path: refundPath, Hash: hash[:]},
-		OrderID: order.ID, RefundID: refundID, Amount: amount.Amount, Reason: form.Reason,
-	}, v.Respond)
+		OrderID: order.ID, RefundID: chooseRefundID(order, form.ID, amount.Amount), Amount: amount.Amount,
+		Reason: form.Reason, PaysDebt: true,
+	}
+	result, err := c.Refund(ctx, request, v.Respond)
+	if err == nil && result.Outcome == payments.RefundExists && result.Movement.Status == payments.Failed {
+		// The failed refund is no longer owed, so the form asks for another one.
+		request.RefundID = form.ID
+		result, err = c.Refund(ctx, request, v.Respond)
+	}
 	if err != nil {
 		return err
 	}
@@ -216,18 +212,12 @@ func chargeOf(order operator.Order, id string) operator.Movement {
 //
 // If an earlier refund of the same amount has failed, it returns that refund's ID, so that the form retries it. With a
 // new ID, the buyer would be refunded twice if the shop also retried the failed refund. If several refunds match, it
-// prefers one with an open case.
+// takes the newest.
 func chooseRefundID(order operator.Order, formID string, amount int64) string {
 	if made, ok := refundOf(order, formID); ok {
 		return made.RefundID
 	}
-	for _, one := range order.Cases {
-		id, _ := one.Detail["refund_id"].(string)
-		if failed, ok := refundOf(order, id); ok && one.Kind == "refund_failed" && one.ResolvedAt == nil && failed.Amount == amount {
-			return id
-		}
-	}
-	for _, refund := range order.Refunds {
+	for _, refund := range slices.Backward(order.Refunds) {
 		ofPayment := order.PaidChargeID != nil && refund.ChargeID == *order.PaidChargeID
 		if ofPayment && refund.Status == "failed" && !refund.Superseded && refund.Amount == amount {
 			return refund.RefundID

@@ -43,7 +43,7 @@ func (c *Console) confirmExtraRefund(v *visit) error {
 		v.redirect(orderURL(one.Merchant, one.OrderID))
 		return nil
 	}
-	body.Amount = one.State.OrderAmount // every charge is for the order's full amount
+	body.Amount = one.State.Owed
 	body.TradeNo, _ = one.Detail["trade_no"].(string)
 	return v.render(http.StatusOK, "refund_extra", v.text("extra_confirm_title", v.locale().Money(body.Amount, one.Currency)), body)
 }
@@ -82,8 +82,10 @@ func (c *Console) refundExtra(v *visit) error {
 // the payment that the order accepted, but the buyer may be owed something else, such as an extra payment.
 func (v *visit) warnOfCases(order operator.Order) []string {
 	var warnings []string
-	if awaited := order.SumAwaitedRefunds(); awaited > 0 {
-		warnings = append(warnings, v.text("warn_awaited_refund", v.locale().Money(awaited, order.Currency)))
+	for _, account := range order.Payments {
+		if account.Awaited > 0 {
+			warnings = append(warnings, v.text("warn_awaited_refund", v.locale().Money(account.Awaited, order.Currency)))
+		}
 	}
 	for _, one := range order.Cases {
 		if one.ResolvedAt != nil {

@@ -142,7 +142,7 @@ func TestTheButtonGoesAfterAFinalRejection(t *testing.T) {
 	for _, path := range []string{"", "/cases", "/order?id=order-1", h.extraRefundPath()} {
 		page := ann.get("/console" + path)
 		require.NotContains(t, page.body, "/console/refund-extra", path)
-		require.Contains(t, page.text(), "pay ¥10.50 by bank transfer", path)
+		require.Contains(t, page.text(), "Pay the buyer ¥10.50 in another way", path)
 	}
 
 	// A colleague still has the confirmation open, and the buyer may have been repaid by now.

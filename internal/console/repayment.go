@@ -12,25 +12,27 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/timeline"
-	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 // repaymentForm is the form for recording a repayment: money that the merchant returned to the buyer without the
 // provider, such as by bank transfer.
-type repaymentForm struct{ Amount, Reference, Reason, Problem string }
+type repaymentForm struct {
+	Amount, Reference, Reason, Problem string
+	// ChargeID is the payment that was repaid. It may be empty, as in operator.Repayment.
+	ChargeID string
+}
 
 // repaymentBody is the confirmation page for recording or reversing a repayment.
 type repaymentBody struct {
 	Order  operator.Order
 	Form   repaymentForm
 	Amount money.Money
-	// Pending is the amount of the order's refunds that may still succeed.
+	// Pending is the amount of the payment's refunds that may still succeed.
 	Pending int64
 	// Reversals is how many repayments with the form's reference have been reversed.
 	Reversals int
-	// Warning is set if the buyer may have been refunded already.
-	Warning string
+	// Account is that of the repaid payment.
+	Account operator.Account
 }
 
 // readReversals returns the Reversals of the confirmation page that was submitted.
@@ -45,8 +47,9 @@ func (c *Console) recordRepayment(v *visit) error {
 	ctx, orderID := v.r.Context(), v.form.Get("order")
 	form := repaymentForm{
 		Amount: v.form.Get("amount"), Reference: strings.TrimSpace(v.form.Get("reference")), Reason: strings.TrimSpace(v.form.Get("reason")),
+		ChargeID: v.form.Get("charge"),
 	}
-	if orderID == "" || !storable(orderID+form.Amount+form.Reference+form.Reason) {
+	if orderID == "" || !storable(orderID+form.Amount+form.Reference+form.Reason+form.ChargeID) {
 		return rejection{http.StatusBadRequest, "error.bad_form"}
 	}
 	order, err := c.desk.Order(ctx, v.merchant(), orderID)
@@ -69,23 +72,18 @@ func (c *Console) recordRepayment(v *visit) error {
 	}
 	repayment := operator.Repayment{
 		Reference: form.Reference, Amount: amount.Amount, Actor: v.person, Reason: form.Reason, Reversals: v.readReversals(),
+		ChargeID: form.ChargeID,
 	}
 	if v.form.Get("confirmed") == "" {
 		body := repaymentBody{Order: order, Form: form, Amount: amount, Reversals: order.CountReversals(form.Reference)}
 		repayment.Reversals = &body.Reversals
-		if result, err := c.desk.CheckRepayment(ctx, order, repayment); err != nil {
+		result, err := c.desk.CheckRepayment(ctx, order, repayment)
+		if err != nil {
 			return err
 		} else if !result.IsRecorded() {
 			return refuse(http.StatusConflict, v.text("repayment_refused."+result.Outcome))
 		}
-		for _, refund := range order.Refunds {
-			if refund.Status == "pending" && refund.ChargeID == orEmpty(order.PaidChargeID) {
-				body.Pending += refund.Amount
-			}
-		}
-		if order.DecideRefundRemedy() == psp.FindEarlierRefund {
-			body.Warning = timeline.MayBeRepaid[v.language]
-		}
+		body.Pending, body.Account = result.Pending, order.FindAccount(result.ChargeID)
 		return v.render(http.StatusOK, "repayment", v.text("repayment_confirm_title", amount.String()), body)
 	}
 	result, err := c.desk.RecordRepayment(ctx, order, repayment)
@@ -164,6 +162,19 @@ var repaymentTexts = map[string]i18n.Text{
 			"Do not enter a refund from the provider's portal.",
 		"适用于您已自行退给买家的款项，例如银行转账。登记后计为退款并通知商家，不会发生资金变动。请勿登记在支付渠道后台操作的退款。",
 	},
+	"repayment_open":    {"Record a transfer…", "登记转账…"},
+	"repayment_payment": {"Payment that you repaid", "所退的付款"},
+	"repayment_default": {"The one that is owed, or else the order's own", "有欠款的那一笔；如没有，则为订单本身的付款"},
+	"repayment_own":     {"The order's own payment, with %s", "订单本身的付款（%s）"},
+	"repayment_extra":   {"Extra payment with %s", "多余的付款（%s）"},
+	"repayment_warn_repaid": {
+		"The provider reports that money has gone back already. Send none before you have checked its dashboard.",
+		"支付渠道显示已有款项退回。请先在其商户后台核实，再决定是否转账。",
+	},
+	"repayment_warn_written_off": {
+		"%s is written off, and counts as returned already. If that was this transfer, undo the write-off first.",
+		"已核销的 %s 已视为退回。如果那就是这笔转账，请先撤销核销。",
+	},
 	"repayment_amount":         {"Amount repaid, in %s", "已退金额（%s）"},
 	"repayment_reference":      {"Reference, such as the bank's number of the transfer", "凭证号，例如银行转账流水号"},
 	"repayment_reason":         {"Why? It stays on record, so enter no personal data.", "原因（将永久保存，请勿填写个人信息）"},
@@ -175,7 +186,9 @@ var repaymentTexts = map[string]i18n.Text{
 
 	"repayment_confirm_title": {"Record a repayment of %s?", "确认登记线下退款 %s？"},
 	"repayment_confirm": {
-		"The order counts this amount as refunded at once, and your shop is notified. No money moves.", "登记后，该金额立即计为订单的退款，并通知商家。不会发生资金变动。",
+		"The payment counts this amount as refunded at once. No money moves. " +
+			"Your shop is notified if it is the order's own payment.",
+		"登记后，该金额立即计为这笔付款的退款，不会发生资金变动。如果是订单本身的付款，系统会通知商家。",
 	},
 	"repayment_warn_pending": {
 		"%s of this order is still being refunded. Send no money while that lasts: if the refund succeeds, the buyer is repaid twice. If you have sent it already, record it.",
@@ -191,10 +204,11 @@ var repaymentTexts = map[string]i18n.Text{
 	"repayment_reverse":       {"Reverse the repayment", "撤销线下退款"},
 	"done.repayment_reversed": {"The repayment is reversed.", "已撤销线下退款。"},
 
-	"repayment_refused.order_not_paid":     {"Nothing was recorded: the order is not paid.", "未登记：订单尚未支付。"},
-	"repayment_refused.reference_used":     {"Nothing was recorded: this order has another repayment with that reference. To correct it, reverse it first.", "未登记：该订单已有另一笔线下退款使用此凭证号。如需更正，请先撤销。"},
-	"repayment_refused.refund_in_progress": {"Nothing was recorded: a refund of this order has no result yet. Wait for it first.", "未登记：该订单有一笔退款尚无结果，请先等待结果。"},
-	"repayment_refused.exceeds_payment":    {"Nothing was recorded: with its other refunds, this is more than the buyer paid.", "未登记：加上其他退款后，金额超过了买家的付款。"},
+	"repayment_refused.order_not_paid":  {"Nothing was recorded: the order is not paid.", "未登记：订单尚未支付。"},
+	"repayment_refused.reference_used":  {"Nothing was recorded: this order has another repayment with that reference. To correct it, reverse it first.", "未登记：该订单已有另一笔线下退款使用此凭证号。如需更正，请先撤销。"},
+	"repayment_refused.exceeds_payment": {"Nothing was recorded: this is more than the buyer paid.", "未登记：金额超过了买家的付款。"},
+	"repayment_refused.charge_needed":   {"Nothing was recorded: choose the payment that you repaid.", "未登记：请选择所退的是哪一笔付款。"},
+	"repayment_refused.charge_unknown":  {"Nothing was recorded: the order has no such payment.", "未登记：该订单没有这笔付款。"},
 
 	"event.operator_record_repayment":  {"Repayment recorded by an operator", "人工登记线下退款"},
 	"event.operator_reverse_repayment": {"Repayment reversed by an operator", "人工撤销线下退款"},

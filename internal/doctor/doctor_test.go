@@ -146,7 +146,8 @@ var inAnyDatabase = []proof{
 	{RecoveryOutstanding, sql(`SELECT payments.record_lookup('shop', 'o', NULL, '{wechat}', 'SIGN_ERROR')`)},
 	{ContinuitySurvives, sql(`ALTER TABLE guard.continuity SET LOGGED`)},
 	{RefusalUnrefunded, sql(anOrder + `UPDATE payments.orders SET refused_at = now() - interval '61 minutes';
-		INSERT INTO payments.refusals (order_id, merchant, provider) VALUES ('o', 'shop', 'alipay')`)},
+		INSERT INTO payments.returns (order_id, merchant, charge_id, provider, ordered_at, refusal, owed)
+		VALUES ('o', 'shop', 'c', 'alipay', now(), 'automatic', 1)`)},
 	{FunctionsOld, sql(`UPDATE public.payonce_schema_version SET revision = 0`)},
 	{ReleaseNewer, sql(`UPDATE public.payonce_schema_version SET revision = 1000`)},
 	{IndexMissing, sql(`DROP INDEX payments.cases_kind`)},
@@ -155,7 +156,9 @@ var inAnyDatabase = []proof{
 		INSERT INTO payments.movements (movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider,
 		       amount, currency, origin, status, due_at, created_at, updated_at)
 		VALUES ('r', 'refund', 'o', 'c', 'shop', '', 0, 'alipay', 100, 'CNY', 'automatic', 'in_doubt',
-		        now() + interval '1 hour', now() - interval '61 minutes', now())`)},
+		        now() + interval '1 hour', now() - interval '61 minutes', now());
+		INSERT INTO payments.returns (order_id, merchant, charge_id, provider, ordered_at, owed)
+		VALUES ('o', 'shop', 'c', 'alipay', now(), 100)`)},
 	{CasesOpen, sql(`
 		INSERT INTO payments.cases (merchant, kind, order_id, detail, opened_at)
 		VALUES ('shop', 'unknown_order', 'o', '{}', now() - interval '1 second')`)},

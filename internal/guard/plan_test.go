@@ -277,7 +277,8 @@ SELECT payments.finish_attempt('m', 'left ' || $1, guard_fence('left ' || $1), $
 SELECT payments.start_charge('m', 'charge ' || $1, 'POST /v1/charges', sha256('a'), $1, 'ch2_' || $1, 'alipay', 10, 'EUR', 'ch2_' || $1, '', false);
 SELECT payments.record_evidence('m', $1, 'ch_' || $1, '{"result": "closed"}');
 SELECT payments.start_charge('m', 'charge ' || $1, 'POST /v1/charges', sha256('a'), $1, 'ch2_' || $1, 'alipay', 10, 'EUR', 'ch2_' || $1, '', false);
-SELECT payments.finish_attempt('m', 'charge ' || $1, guard_fence('charge ' || $1), $1, 'ch2_' || $1, '{"result": "succeeded"}', 'succeeded', 201);
+SELECT payments.finish_attempt('m', 'charge ' || $1, guard_fence('charge ' || $1), $1, 'ch2_' || $1,
+	'{"result": "succeeded", "amount": 10, "currency": "EUR"}', 'succeeded', 201);
 SELECT payments.start_charge('m', 'again ' || $1, 'POST /v1/charges', sha256('a'), $1, 'ch3_' || $1, 'alipay', 10, 'EUR', 'ch3_' || $1, '', false);
 SELECT payments.start_refund('m', 'refund ' || $1, 'POST /v1/refunds', sha256('a'), $1, 're_' || $1, 'token', 4);
 SELECT payments.finish_attempt('m', 'refund ' || $1, guard_fence('refund ' || $1), $1, 're_' || $1, '{"result": "unknown"}');

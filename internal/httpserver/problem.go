@@ -99,8 +99,8 @@ var (
 			Says("Retry with the same key in a moment.")
 	KeyInProgress = NewKind("key_in_progress", http.StatusConflict, "A request with this key is being worked on", RetrySameKey).
 			Says("Retry with the same key in a moment to get its response.")
-	KeyReused = NewKind("key_reused", http.StatusUnprocessableEntity, "This key was used with another request", RetryNewKey).
-			Says("The first request with this key may have succeeded, so check its result before you use a new key. " +
+	KeyReused = NewKind("key_reused", http.StatusUnprocessableEntity, "This key was used with another request", RetryNever).
+			Says("The first request with this key may have succeeded, and a new key would repeat it. " +
 			"A retry must have the same path and body.")
 )
 

@@ -30,6 +30,8 @@ type Case struct {
 	ResolvedAt *time.Time `json:"resolved_at"`
 	ResolvedBy *string    `json:"resolved_by"`
 	Reason     *string    `json:"reason"`
+	// WrittenOff is the amount that resolving the case wrote off. It counts as returned until ReopenCase.
+	WrittenOff int64 `json:"written_off,omitempty"`
 	// State is nil unless the case is open and its order is known.
 	State *casetext.State `json:"state,omitempty"`
 }
@@ -38,7 +40,7 @@ type Case struct {
 func (c Case) Describe(locale i18n.Locale) casetext.Advice {
 	return casetext.Describe(locale, casetext.Case{
 		Kind: c.Kind, OrderID: c.OrderID, Currency: c.Currency, Provider: c.Provider, Detail: c.Detail, State: c.State,
-		Resolved: c.ResolvedAt != nil,
+		Resolved: c.ResolvedAt != nil, WrittenOff: c.WrittenOff,
 	})
 }
 
@@ -108,8 +110,8 @@ const (
 	CaseNotFound        Resolved = "gone"
 )
 
-// ResolveCase marks a case as resolved and moves no money. It journals the actor (1 to 255 characters) and the reason (1 to
-// 1000).
+// ResolveCase marks a case as resolved and moves no money. It writes off the amount of a debt or hold. It journals the
+// actor (1 to 255 characters) and the reason (1 to 1000).
 func (d *Desk) ResolveCase(ctx context.Context, id int64, actor, reason string) (Resolved, error) {
 	outcomes, err := d.ResolveCases(ctx, []int64{id}, actor, reason)
 	if err != nil {
@@ -134,6 +136,18 @@ func (d *Desk) ResolveCases(ctx context.Context, ids []int64, actor, reason stri
 	return outcomes, wrapError("confirm the resolution", d.awaitWitness(ctx))
 }
 
+// CaseReopened is the only result of ReopenCase that changes anything. The others are CaseNotFound and "unchanged".
+const CaseReopened Resolved = "reopened"
+
+// ReopenCase undoes the write-off of a resolved case. The money is then owed or held again, under a new case.
+func (d *Desk) ReopenCase(ctx context.Context, id int64, actor, reason string) (outcome Resolved, err error) {
+	const sql = `SELECT payments.operator_reopen_case(p_case_id => $1::bigint, p_actor => $2::text, p_reason => $3::text)`
+	if err = d.db.QueryRow(ctx, sql, id, actor, reason).Scan(&outcome); err == nil {
+		err = d.awaitWitness(ctx)
+	}
+	return outcome, wrapError(fmt.Sprintf("reopen case %d", id), err)
+}
+
 // NoteRefund journals who requested a refund in the console, and why. Call it before making the refund. It is
 // idempotent.
 func (d *Desk) NoteRefund(ctx context.Context, order Order, refundID, actor, reason string) error {
@@ -149,8 +163,8 @@ func (d *Desk) NoteRefund(ctx context.Context, order Order, refundID, actor, rea
 // payments.operator_refund_extra documents the other outcomes.
 const ExtraQueued = "queued"
 
-// RefundExtra queues a refund of the extra payment that a case reports. An extra payment is one that its order did not
-// accept, such as a second payment.
+// RefundExtra queues a refund of what is owed of a case's extra payment. An extra payment is one that its order did
+// not accept, such as a second payment.
 //
 // The operator's page may be outdated: somebody may since have repaid the buyer from the order's accepted payment. So
 // set `returned` to the value of c.State.Returned that the page showed. That is the amount of the accepted payment

@@ -5,14 +5,13 @@ import (
 	"fmt"
 )
 
-// KindHeld is the kind of a held order's case. Resolving it means that the merchant keeps what is left.
-const KindHeld = "order_held"
-
-// Hold describes a held order that an operator can deliver now. Its case order_held may be open or resolved.
+// Hold describes the debt or hold of an order's own payment, which an operator can end by delivering the order.
 type Hold struct {
 	CaseID int64 `json:"case_id"`
 	// Amount is what is left of the payment, if Order.KnowsRemainder. Otherwise it is an upper limit.
 	Amount int64 `json:"amount"`
+	// Owed is the debt that delivering withdraws.
+	Owed int64 `json:"owed"`
 }
 
 // OrderOutcome is the result of DeliverOrder or RefuseOrder. Their SQL functions document the other values.
@@ -25,12 +24,13 @@ const (
 	OrderUnchanged OrderOutcome = "exists"
 )
 
-// DeliverOrder ends an order's hold, so that its shop is told to deliver. seen is the hold as the operator saw it.
+// DeliverOrder withdraws the debt of an order's own payment and ends its hold, so that its shop is told to deliver.
+// seen is Order.Hold as the operator saw it.
 func (d *Desk) DeliverOrder(ctx context.Context, order Order, seen Hold, actor, reason string) (OrderOutcome, error) {
 	return d.decide(ctx, "deliver", `
 		SELECT payments.operator_deliver_order(p_merchant => $1::text, p_order_id => $2::text, p_actor => $3::text,
-		       p_reason => $4::text, p_case_id => $5::bigint, p_amount => $6::bigint)`,
-		order.Merchant, order.ID, actor, reason, seen.CaseID, seen.Amount)
+		       p_reason => $4::text, p_case_id => $5::bigint, p_amount => $6::bigint, p_owed => $7::bigint)`,
+		order.Merchant, order.ID, actor, reason, seen.CaseID, seen.Amount, seen.Owed)
 }
 
 // RefuseOrder records for good that an order will not be delivered. The reconciler then refunds its payment.

@@ -25,7 +25,8 @@ const paidAndBack = `
 SELECT payments.start_charge('shop', 'Key-1', 'POST /v1/charges', sha256('x'), 'Order-1', 'ch_01a2939da68b7905b38e47c4c18737a7',
 			'alipay', 1234, 'CNY', 'px-Order-1', 'stem', true);
 SELECT payments.finish_attempt('shop', 'Key-1', (SELECT fence FROM guard.inspect('shop', 'Key-1')), 'Order-1', 'ch_01a2939da68b7905b38e47c4c18737a7',
-			jsonb_build_object('result', 'succeeded', 'trade_no', '` + trade + `'), 'succeeded', 201, '{}', '{"charge_id":"ch_01a2939da68b7905b38e47c4c18737a7","order_id":"Order-1"}');
+			'{"result": "succeeded", "amount": 1234, "currency": "CNY", "trade_no": "` + trade + `"}',
+			'succeeded', 201, '{}', '{"charge_id":"ch_01a2939da68b7905b38e47c4c18737a7","order_id":"Order-1"}');
 SELECT payments.start_refund('shop', 'back-1', 'POST /v1/refunds', sha256('x'), 'Order-1', 'refund-77', 'rf_1', 34);
 SELECT payments.finish_attempt('shop', 'back-1', (SELECT fence FROM guard.inspect('shop', 'back-1')), 'Order-1', 'refund-77',
 			jsonb_build_object('result', 'succeeded', 'refund_trade_no', 'R20261220'), 'succeeded', 201, '{}', '{"refund_id":"refund-77","order_id":"Order-1"}');

@@ -91,6 +91,9 @@ type OrderLine struct {
 	Provider  *string   `json:"provider"`
 	CreatedAt time.Time `json:"created_at"`
 	UpdatedAt time.Time `json:"updated_at"`
+	// With StateOwed, a row is the payment ChargeID. Owed and Amount are then its debt, and Provider is its provider.
+	ChargeID string `json:"charge_id,omitempty"`
+	Owed     int64  `json:"owed,omitempty"`
 	// Deliverable and UndeliverableReason are as in Order.
 	Deliverable         bool   `json:"deliverable"`
 	UndeliverableReason string `json:"undeliverable_reason,omitempty"`

@@ -261,10 +261,12 @@ type Order struct {
 	UndeliverableReason string     `json:"undeliverable_reason,omitempty"`
 	RefusedAt           *time.Time `json:"refused_at"`
 	// NextStep says what happens next to a paid order, as payments.decide_next_step documents. KeptBy is the operator
-	// who decided to keep the payment of an undeliverable order.
+	// who wrote off the rest of an undeliverable order's payment.
 	NextStep string `json:"next_step,omitempty"`
 	KeptBy   string `json:"kept_by,omitempty"`
-	// Hold is nil unless DeliverOrder can end a hold now.
+	// Payments has the account of each successful charge, the order's own first.
+	Payments []Account `json:"payments"`
+	// Hold is nil unless DeliverOrder can withdraw a debt or end a hold now.
 	Hold *Hold `json:"hold,omitempty"`
 	// RefundDueAt is when the reconciler next tries to refund a refused order. Nil means that it plans no try.
 	RefundDueAt *time.Time `json:"refund_due_at,omitempty"`
@@ -316,6 +318,8 @@ type Movement struct {
 	// Origin says who started the movement, such as "client" for an API request. It is OriginManual for a repayment
 	// that was made outside the provider.
 	Origin string `json:"origin,omitempty"`
+	// Destination is "waiting" for a refund that cannot reach the buyer, and "merchant" for one sent to the merchant.
+	Destination string `json:"destination,omitempty"`
 	// Superseded marks a refund attempt that another attempt has replaced.
 	Superseded bool              `json:"superseded,omitempty"`
 	Metadata   map[string]string `json:"metadata,omitempty"`

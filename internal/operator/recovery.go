@@ -272,6 +272,7 @@ func (d *Desk) FindUnrecorded(ctx context.Context, account, provider, prefix str
 	err = d.pool.QueryRow(ctx, `
 		SELECT coalesce((m.charge).merchant, owner, ''), coalesce((m.charge).order_id, e.order_id, ''),
 		       m.outcome <> 'foreign' AND coalesce((m.charge).merchant, owner) IS DISTINCT FROM ''
+		       AND coalesce(e.number, (m.charge).movement_id) IS NOT NULL
 		       AND CASE WHEN e.kind = 'refund' THEN (m.refund).status ELSE (m.charge).status END IS DISTINCT FROM 'succeeded'
 		  FROM pg_catalog.jsonb_populate_record(NULL::payments.evidence, $1) AS e, payments.match_attempt(p_evidence => e, p_attempt => NULL) AS m,
 		       payments.find_charge_owner(p_charge_id => e.mark, p_prefix => $2, p_order_id => e.order_id) AS owner`,

@@ -12,6 +12,9 @@ const MaxRepaymentReference = 64
 type Repayment struct {
 	// Reference identifies the repayment within its order, so that a repeated call records it only once.
 	Reference string
+	// ChargeID is the payment that was repaid. If it is empty, that is the only payment with a debt, or else the
+	// order's own.
+	ChargeID string
 	// Amount is in minor units of the order's currency.
 	Amount        int64
 	Actor, Reason string
@@ -35,7 +38,8 @@ func (o Order) CountReversals(reference string) (count int) {
 type RepaymentResult struct {
 	Outcome  string `json:"outcome"`
 	RefundID string `json:"refund_id,omitempty"`
-	// Pending is the total of the order's unfinished refunds. If they succeed, the buyer gets that money in addition
+	ChargeID string `json:"charge_id,omitempty"`
+	// Pending is the total of that payment's unfinished refunds. If they succeed, the buyer gets that money in addition
 	// to this repayment.
 	Pending int64 `json:"pending,omitempty"`
 }
@@ -43,7 +47,7 @@ type RepaymentResult struct {
 // IsRecorded reports whether the change is stored, either by this call or by an earlier one.
 func (r RepaymentResult) IsRecorded() bool { return r.Outcome == "recorded" || r.Outcome == "exists" }
 
-// RecordRepayment stores a repayment as a successful refund of the order. It moves no money.
+// RecordRepayment stores a repayment as a successful refund of one of the order's payments. It moves no money.
 func (d *Desk) RecordRepayment(ctx context.Context, order Order, r Repayment) (RepaymentResult, error) {
 	return d.recordRepayment(ctx, order, r, false)
 }
@@ -58,20 +62,13 @@ func (d *Desk) recordRepayment(ctx context.Context, order Order, r Repayment, is
 	err := d.db.QueryRow(ctx, `
 		SELECT payments.operator_record_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
 		       p_amount => $4::bigint, p_actor => $5::text, p_reason => $6::text, p_reversals => $7::int,
-		       p_dry_run => $8::boolean)`,
-		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, isDryRun).Scan(&result)
+		       p_dry_run => $8::boolean, p_charge_id => nullif($9::text, ''))`,
+		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, isDryRun, r.ChargeID).
+		Scan(&result)
 	if err == nil && !isDryRun {
 		err = d.awaitWitness(ctx)
 	}
 	return result, wrapError("record the repayment", err)
-}
-
-// IsRefundReplaced reports whether the buyer has received the money of a failed refund in another way, such as a
-// repayment by bank transfer. Retrying the refund would then repay the buyer twice.
-func (d *Desk) IsRefundReplaced(ctx context.Context, order Order, refundID string) (isReplaced bool, err error) {
-	err = d.db.QueryRow(ctx, `SELECT payments.is_refund_replaced(p_merchant => $1::text, p_order_id => $2::text, p_refund_id => $3::text)`,
-		order.Merchant, order.ID, refundID).Scan(&isReplaced)
-	return isReplaced, wrapError("read the refund", err)
 }
 
 // ReverseRepayment records that a repayment did not reach the buyer. It does not use r.Amount.

@@ -63,7 +63,7 @@ func (d *Desk) Release(ctx context.Context, o guard.Operation) (Ended, error) {
 		}
 		return Ended{Outcome: taken.Outcome}, err
 	}
-	return d.finish(ctx, service, taken, psp.Result{Verdict: psp.NotFound, Code: "operator"})
+	return d.finish(ctx, service, taken, psp.Response{Verdict: psp.NotFound, Code: "operator"})
 }
 
 // resolve records the verdict on a key's charge or refund.
@@ -82,7 +82,7 @@ func (d *Desk) resolve(ctx context.Context, r Decision) (Ended, error) {
 		// If it were stored, a later webhook with the real transaction ID would look like another payment.
 		r.TradeNo = ""
 	}
-	verdict := psp.Result{Verdict: psp.Succeeded, TradeNo: r.TradeNo}
+	verdict := psp.Response{Verdict: psp.Succeeded, TradeNo: r.TradeNo}
 	if r.Verdict == Refused {
 		verdict.Verdict = psp.Terminal
 		verdict.Code, verdict.Message = cmp.Or(r.Code, "operator"), "recorded by an operator"
@@ -100,7 +100,7 @@ func (d *Desk) takeOver(ctx context.Context, o guard.Operation) (*payments.Servi
 }
 
 func (d *Desk) finish(
-	ctx context.Context, service *payments.Service, taken payments.ByHand, verdict psp.Result,
+	ctx context.Context, service *payments.Service, taken payments.ByHand, verdict psp.Response,
 ) (Ended, error) {
 	done, err := service.EndByHand(ctx, taken, verdict, d.respond)
 	switch {

@@ -118,20 +118,26 @@ type absent struct{ psp.Provider }
 
 var errAbsent = errors.New("the provider is no longer configured")
 
-func (absent) Charge(context.Context, psp.ChargeRequest) psp.Result {
-	return psp.Result{Verdict: psp.Transient, Err: errAbsent}
+func (absent) Charge(context.Context, psp.ChargeRequest) psp.ChargeResult {
+	return psp.Response{Verdict: psp.Transient, Err: errAbsent}.ForCharge()
 }
 
-func (absent) Query(context.Context, psp.Trade) psp.Result { return psp.Result{Err: errAbsent} }
-
-func (absent) Close(context.Context, psp.Trade) psp.Result { return psp.Result{Err: errAbsent} }
-
-func (absent) Refund(context.Context, psp.RefundRequest) psp.Result {
-	return psp.Result{Verdict: psp.Transient, Err: errAbsent}
+func (absent) Query(context.Context, psp.Trade) psp.ChargeResult {
+	return psp.Response{
+		Err: errAbsent,
+	}.ForCharge()
 }
 
-func (absent) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
-	return psp.Result{Err: errAbsent}
+func (absent) Close(context.Context, psp.Trade) psp.CloseResult {
+	return psp.Response{Err: errAbsent}.ForClose()
+}
+
+func (absent) Refund(context.Context, psp.RefundRequest) psp.RefundResult {
+	return psp.Response{Verdict: psp.Transient, Err: errAbsent}.ForRefund()
+}
+
+func (absent) QueryRefund(context.Context, psp.RefundRequest) psp.RefundResult {
+	return psp.Response{Err: errAbsent}.ForRefund()
 }
 
 // NumberPrefixes maps each account's name to its NumberPrefix.

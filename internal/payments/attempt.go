@@ -20,7 +20,7 @@ type attempt struct {
 	holder   guard.Holder
 	respond  Respond
 	// send asks the provider to move the money. If it is nil, this holder may only query.
-	send func(context.Context) psp.Result
+	send func(context.Context) report
 	// claimedAt is read before the claim is made, so age never underestimates how much of the lease is
 	// used. A server that was paused past its lease therefore sends nothing.
 	claimedAt time.Time
@@ -62,7 +62,7 @@ func (a *attempt) run(ctx context.Context, recovered bool) Result {
 	defer func() {
 		if !a.lease.Ended() {
 			a.inFlight = a.sent
-			a.finish(ctx, &report{Result: psp.Result{Code: "interrupted"}})
+			a.finish(ctx, &report{Response: psp.Response{Code: "interrupted"}})
 		}
 	}()
 	var r *report
@@ -80,8 +80,9 @@ func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 	ctx, cancel := context.WithTimeout(ctx, a.config.Deadline)
 	defer cancel()
 	defer context.AfterFunc(a.halted, cancel)()
+	var found report
 	if queryFirst {
-		found := a.queryStatus(ctx, a.movement)
+		found = a.queryStatus(ctx, a.movement)
 		if found.decisive() {
 			return found
 		}
@@ -95,18 +96,23 @@ func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 	defer cancelSend()
 	a.noteIf(true, Receipt{Merchant: a.movement.Merchant, MovementID: a.movement.attemptID, Fence: max(a.holder.Fence, a.movement.fence)})
 	a.sent, a.movement.sentAt = true, clock.Now()
-	sent := report{a.send(sending), sendCall}
-	if sent.Verdict != psp.InDoubt {
+	sent := a.send(sending)
+	switch {
+	case found.refund.Unnamed && !sent.Ended && (sent.Verdict == psp.Terminal || sent.Verdict == psp.Transient):
+		return found // The listed refund may still be ours.
+	case sent.Verdict == psp.Terminal && a.movement.Kind == Refund:
+		return a.examineRejection(ctx, a.movement, sent)
+	case sent.Verdict != psp.InDoubt:
 		return sent
 	}
 	// If the provider only replayed a stored error, this request started nothing new. But if we have no record of an
 	// earlier request, the error belongs to a request that the database has lost, which may still take effect.
 	a.inFlight = !sent.Replayed || !a.movement.sentBefore
 	a.journalStatusQuery(ctx, sent.Code)
-	found := a.queryStatus(ctx, a.movement)
+	found = a.queryStatus(ctx, a.movement)
 	if !found.decisive() { // Keep the request's own error, which says more than "not found".
 		found.Code, found.Message, found.RequestID = cmp.Or(sent.Code, found.errorCode()), sent.Message, sent.RequestID
-		found.Rejected = sent.Rejected
+		found.charge.Rejected = sent.charge.Rejected
 		found.Spent, found.RetryAfter = found.Spent || sent.Spent, max(found.RetryAfter, sent.RetryAfter)
 	}
 	return found
@@ -117,7 +123,7 @@ func (a *attempt) callProvider(ctx context.Context, queryFirst bool) report {
 func (a *attempt) mayResend(found report) bool {
 	m, policy := a.movement, a.policyOf(a.movement)
 	switch {
-	case a.send == nil, found.Spent, found.Verdict != psp.NotFound:
+	case a.send == nil, found.Spent, found.Verdict != psp.NotFound && !found.refund.Unnamed:
 		return false
 	case !m.movesMoney(), !m.sentBefore, found.Barred:
 		return true
@@ -163,7 +169,7 @@ func (a *attempt) evidenceOf(r report) *evidence {
 		// First, a request may be sent up to one deadline after its time was recorded. Second, this report may be as
 		// old as the claim, which is at most one more deadline unless the server was paused.
 		e.InFlightWindow = interval(window + a.config.Deadline + max(a.config.Deadline, a.age()))
-		if r.Rejected && !m.sentBefore {
+		if r.charge.Rejected && !m.sentBefore {
 			// The provider's query lag gets a margin of one deadline, because a query's result may be that old when it
 			// is recorded. The reference counts as used up, so that nothing else is sent under it.
 			e.RejectionLag, e.Spent = interval(policy.QueryLag+a.config.Deadline), true

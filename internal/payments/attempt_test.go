@@ -23,12 +23,16 @@ type silent struct {
 	extending chan struct{}
 }
 
-func (s silent) Charge(context.Context, psp.ChargeRequest) psp.Result {
+func (s silent) Charge(context.Context, psp.ChargeRequest) psp.ChargeResult {
 	<-s.extending
-	return psp.Result{Verdict: psp.InDoubt}
+	return psp.Response{Verdict: psp.InDoubt}.ForCharge()
 }
 
-func (silent) Query(context.Context, psp.Trade) psp.Result { return psp.Result{Verdict: psp.InDoubt} }
+func (silent) Query(context.Context, psp.Trade) psp.ChargeResult {
+	return psp.Response{
+		Verdict: psp.InDoubt,
+	}.ForCharge()
+}
 
 // FF-35: a request leaves its charge in doubt while a call that extends its lease is still on its way to the database.
 // The late extension must not block the key again: a retry must be able to query the provider immediately.

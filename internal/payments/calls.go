@@ -19,30 +19,35 @@ const checkTime = 5 * time.Second
 func (s *Service) queryStatus(ctx context.Context, m Movement) report {
 	provider := s.providerOf(ctx, m)
 	if m.Kind == Refund {
-		return report{s.logResult(ctx, m, "query_refund", provider.QueryRefund(ctx, m.refund(""))), queryCall}
+		return s.logReport(ctx, m, "query_refund", reportRefund(provider.QueryRefund(ctx, m.refund("")), queryCall))
 	}
-	return report{s.logResult(ctx, m, "query", provider.Query(ctx, m.Trade())), queryCall}
+	return s.logReport(ctx, m, "query", reportCharge(provider.Query(ctx, m.Trade()), queryCall))
 }
 
 // closeCharge asks the provider to make a charge unpayable. If that succeeds, the given code becomes the charge's
-// failure code. The exception is a charge that was reversed (see psp.Result.Reversed), which keeps the adapter's code.
+// failure code. The exception is a charge that was reversed (psp.ChargeResult.Reversed), which keeps its code.
 func (s *Service) closeCharge(ctx context.Context, m Movement, code string) report {
 	began := clock.Now()
-	result := s.logResult(ctx, m, "close", s.providerOf(ctx, m).Close(ctx, m.Trade()))
-	if result.Reversible {
-		result = s.reverseCharge(ctx, m, result, began)
+	closed, reversal := s.sendClose(ctx, m, "close", m.Trade())
+	if reversal == psp.ReversalDue {
+		closed = s.reverseCharge(ctx, m, closed, began)
 	}
-	if result.Verdict == psp.Terminal && !result.Reversed {
-		result.Code = code
+	if closed.Verdict == psp.Terminal && !closed.charge.Reversed {
+		closed.Code = code
 	}
-	return report{result, closeCall}
+	return closed
 }
 
-func (s *Service) sendRefund(ctx context.Context, m Movement, reason string) psp.Result {
-	return s.logResult(ctx, m, "refund", s.providerOf(ctx, m).Refund(ctx, m.refund(reason)))
+func (s *Service) sendClose(ctx context.Context, m Movement, operation string, trade psp.Trade) (report, psp.Reversal) {
+	result := s.providerOf(ctx, m).Close(ctx, trade)
+	return s.logReport(ctx, m, operation, reportCharge(result.ChargeResult, closeCall)), result.Reversal
 }
 
-func (s *Service) logResult(ctx context.Context, m Movement, operation string, result psp.Result) psp.Result {
+func (s *Service) sendRefund(ctx context.Context, m Movement, reason string) report {
+	return s.logReport(ctx, m, "refund", reportRefund(s.providerOf(ctx, m).Refund(ctx, m.refund(reason)), sendCall))
+}
+
+func (s *Service) logReport(ctx context.Context, m Movement, operation string, result report) report {
 	fields := []any{
 		"operation", operation, "provider", m.Provider, "order_id", m.OrderID, string(m.Kind) + "_id", m.ID, "number", m.Number,
 		"verdict", result.Verdict.String(), "code", result.Code, "error", result.Err,
@@ -50,11 +55,11 @@ func (s *Service) logResult(ctx context.Context, m Movement, operation string, r
 	if result.RequestID != "" {
 		fields = append(fields, "provider_request_id", result.RequestID)
 	}
-	if result.Message != "" {
+	if result.Message != "" && result.charge.MerchantFault { // Any other message may quote the buyer's data.
 		fields = append(fields, "provider_message", fmt.Sprintf("%.300s", result.Message))
 	}
 	level := slog.LevelInfo
-	if result.MerchantFault || result.HasWrongSignature() {
+	if result.charge.MerchantFault || result.HasWrongSignature() {
 		level, fields = slog.LevelError, append(fields, "account", m.Account)
 	}
 	s.log.Log(ctx, level, "provider responded", fields...)

@@ -130,8 +130,9 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallbac
 		}
 		result := s.runClaim(ctx, metrics.Charge, row, attempt{
 			movement: charge, respond: respond, claimedAt: claimedAt,
-			send: func(ctx context.Context) psp.Result {
-				return releaseIfInvalid(s.logResult(ctx, charge, "charge", s.providerOf(ctx, charge).Charge(ctx, toSend)))
+			send: func(ctx context.Context) report {
+				sent := reportCharge(s.providerOf(ctx, charge).Charge(ctx, toSend), sendCall)
+				return releaseIfInvalid(s.logReport(ctx, charge, "charge", sent))
 			},
 		}, request.Guard)
 		if result.Outcome == ChargeInProgress {
@@ -145,9 +146,9 @@ func (s *Service) chargeOnce(ctx context.Context, request ChargeRequest, fallbac
 
 // releaseIfInvalid turns a rejection that blames a field into a request that was not applied. No decline is then
 // stored, and the client can correct the field under the same key.
-func releaseIfInvalid(result psp.Result) psp.Result {
-	if result.Verdict == psp.Terminal && result.Invalid != nil {
-		result.Verdict, result.Err = psp.Transient, result.Invalid
+func releaseIfInvalid(result report) report {
+	if result.Verdict == psp.Terminal && result.charge.Invalid != nil {
+		result.Verdict, result.Err = psp.Transient, result.charge.Invalid
 	}
 	return result
 }

@@ -13,17 +13,23 @@ var ErrNoOtherAccount = errors.New("this provider cannot send a refund to anothe
 
 // Deliver asks the provider to send a refund that could not reach the buyer to another account. The argument fields
 // identifies that account, in the provider's own parameters. The provider reports the result later.
-func (s *Service) Deliver(ctx context.Context, merchant, refundID string, fields map[string]string) (psp.Result, error) {
+func (s *Service) Deliver(
+	ctx context.Context, merchant, refundID string, fields map[string]string,
+) (psp.RefundResult, error) {
 	refund, err := s.Movement(ctx, merchant, Refund, refundID)
 	if err != nil {
-		return psp.Result{}, err
+		return psp.RefundResult{}, err
 	}
 	provider, configured := s.providerOf(ctx, refund).(instrumented)
 	deliverer, can := provider.Provider.(psp.Deliverer)
 	if !configured || !can {
-		return psp.Result{}, fmt.Errorf("refund %s at %s: %w", refundID, refund.Provider, ErrNoOtherAccount)
+		return psp.RefundResult{}, fmt.Errorf("refund %s at %s: %w", refundID, refund.Provider, ErrNoOtherAccount)
 	}
-	return s.logResult(ctx, refund, "deliver", provider.call(ctx, "deliver", func(ctx context.Context) psp.Result {
-		return deliverer.Deliver(ctx, refund.refund(""), fields)
-	})), nil
+	var result psp.RefundResult
+	result.Response = provider.call(ctx, "deliver", func(ctx context.Context) psp.Response {
+		result = deliverer.Deliver(ctx, refund.refund(""), fields)
+		return result.Response
+	})
+	s.logReport(ctx, refund, "deliver", reportRefund(result, sendCall))
+	return result, nil
 }

@@ -24,9 +24,9 @@ SELECT payments.record_dispute_check(p_account => $1::text, p_provider => $2::te
 SELECT number, dispute_id FROM payments.list_open_disputes(p_account => $1::text, p_provider => $2::text)`
 )
 
-// CheckDisputes asks the providers about disputes, and applies what their webhooks should have reported. It skips an
-// account whose last check, by any server, began within the given time. An account that fails does not stop the others.
-// It returns how many of the reports were new.
+// CheckDisputes asks the providers about disputes, and about refunds where they list them. It applies what their
+// webhooks should have reported. It skips an account whose last check, by any server, began within the given time. An
+// account that fails does not stop the others. It returns how many of the reports were new.
 func (s *Service) CheckDisputes(ctx context.Context, unlessWithin time.Duration) (recorded int, err error) {
 	var failures []error
 	for _, account := range slices.Sorted(maps.Keys(s.accounts.Load().byName)) {
@@ -68,12 +68,12 @@ func (c disputeCheck) run(ctx context.Context, unlessWithin time.Duration) error
 }
 
 func (c disputeCheck) applyListed(ctx context.Context, since time.Time) error {
-	lister, ok := c.reader.(psp.DisputeLister)
+	lister, ok := c.reader.(psp.ReturnLister)
 	if !ok {
 		return nil
 	}
 	var failed error
-	err := lister.ListDisputeEvents(ctx, since, func(n psp.Notification) error {
+	err := lister.ListReturnEvents(ctx, since, func(n psp.Notification) error {
 		failed = cmp.Or(failed, c.apply(ctx, n))
 		return ctx.Err()
 	})

@@ -1,9 +1,11 @@
 package payments
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/payonce/payonce/internal/database/postgres"
@@ -54,7 +56,10 @@ type evidence struct {
 	RefundTradeNo  text            `json:"refund_trade_no,omitempty"`
 	RefundAmount   int64           `json:"refund_amount,omitempty"`
 	Undelivered    bool            `json:"undelivered,omitempty"`
-	Final          bool            `json:"final,omitempty"`
+	Rejection      string          `json:"rejection,omitempty"`
+	ToMerchant     bool            `json:"to_merchant,omitempty"`
+	Received       int64           `json:"received,omitempty"`
+	DisputeEvent   psp.Event       `json:"dispute_event,omitempty"`
 	DisputeID      text            `json:"dispute_id,omitempty"`
 	DisputeAmount  int64           `json:"dispute_amount,omitempty"`
 	Reinstated     int64           `json:"reinstated,omitempty"`
@@ -108,11 +113,24 @@ const (
 	operatorCall // An operator looked the result up at the provider.
 )
 
-// report is a provider's result with the call that returned it.
+// report is a provider's result for a charge or a refund, with the call that returned it.
 type report struct {
-	psp.Result
+	psp.Response
 
-	call call
+	// charge or refund is the result as the adapter gave it. Later changes are made only to the Response above.
+	charge psp.ChargeResult
+	refund psp.RefundResult
+	// unknownTotal is the payment's refunded total, if a refund was rejected and payonce lacks a part of that total.
+	unknownTotal int64
+	call         call
+}
+
+func reportCharge(result psp.ChargeResult, c call) report {
+	return report{Response: result.Response, charge: result, call: c}
+}
+
+func reportRefund(result psp.RefundResult, c call) report {
+	return report{Response: result.Response, refund: result, call: c}
 }
 
 // decisive reports whether the provider knows the attempt and returned its state.
@@ -140,9 +158,11 @@ func (r report) invalidField() *psp.FieldError {
 
 // evidence converts the report, which is about m, to the form that SQL takes.
 func (r report) evidence(m Movement) *evidence {
-	e := &evidence{Spent: r.Spent, RetryAfter: interval(r.RetryAfter), Undelivered: r.Undelivered}
+	charge := r.charge
+	e := &evidence{Spent: r.Spent, RetryAfter: interval(r.RetryAfter)}
+	e.Undelivered, e.ToMerchant = r.refund.Destination == psp.Undelivered, r.refund.Destination == psp.ToMerchant
 	e.Result, e.Conclusive = r.classify(m)
-	e.OtherIDs = texts(r.OtherIDs)
+	e.OtherIDs = texts(charge.OtherIDs)
 	switch r.call {
 	case queryCall, closeCall:
 		e.Source = "query"
@@ -150,7 +170,8 @@ func (r report) evidence(m Movement) *evidence {
 		e.Source, e.Conclusive = "operator", r.Verdict != psp.InDoubt
 	case sendCall: // the default
 	}
-	if ordinary := r.Verdict == psp.Pending && !r.Undelivered && !m.Debiting || r.Verdict == psp.Succeeded && r.Paid == m.Money; !ordinary {
+	isPaid := r.Verdict == psp.Succeeded && cmp.Or(charge.Paid, r.refund.Paid) == m.Money
+	if ordinary := isPaid || r.Verdict == psp.Pending && !e.Undelivered && !m.Debiting; !ordinary {
 		e.Code, e.Message, e.RequestID = text(r.Code), text(r.Message), text(r.RequestID)
 	}
 	if r.invalidField() != nil {
@@ -159,29 +180,43 @@ func (r report) evidence(m Movement) *evidence {
 			e.Code = "field_invalid"
 		}
 	}
-	if r.InUse {
+	if charge.InUse {
 		e.Code, e.Spent, e.InUse = "number_in_use", true, true
 	}
 	if m.Kind == Refund {
-		e.Kind, e.RefundTradeNo, e.RefundAmount = Refund, text(r.TradeNo), r.Paid.Amount
-		e.Final = e.Result == "declined" && providers.Describe(m.Provider).DecideRefundRemedy(r.Code) == psp.RepayOtherwise
+		e.Kind, e.RefundTradeNo, e.RefundAmount = Refund, text(r.TradeNo), r.refund.Paid.Amount
+		e.RefundedTotal = r.unknownTotal
+		if e.Result == "declined" || r.Code == psp.CodeAlreadyReturned {
+			e.Rejection = classifyRejection(providers.Describe(m.Provider), r.Code)
+		}
 		return e
 	}
-	e.Unused = r.MerchantFault && !e.Spent && m.Number != m.ID
-	e.TradeNo, e.Mark, e.PaidAt = text(r.TradeNo), text(r.Mark.ChargeID), r.PaidAt
-	e.PayableUntil, e.Debiting, e.Submitted = r.PayableUntil, r.Debiting, r.Submitted
-	e.SavedMethod, e.Advice, e.NeedsBuyer = text(r.SavedMethod), text(r.Advice), r.NeedsBuyer
-	e.Refunded, e.RefundedTotal = r.Refunded, r.RefundedTotal.Amount
-	if r.Verdict == psp.Succeeded && r.Paid.Currency != "" {
-		e.Amount, e.Currency = &r.Paid.Amount, text(r.Paid.Currency)
+	e.Unused = charge.MerchantFault && !e.Spent && m.Number != m.ID
+	e.TradeNo, e.Mark, e.PaidAt = text(r.TradeNo), text(charge.Mark.ChargeID), charge.PaidAt
+	e.PayableUntil, e.Debiting, e.Submitted = charge.PayableUntil, charge.Debiting, charge.Submitted
+	e.SavedMethod, e.Advice, e.NeedsBuyer = text(charge.SavedMethod), text(charge.Advice), charge.NeedsBuyer
+	e.Refunded, e.RefundedTotal, e.Received = charge.Refunded, charge.RefundedTotal.Amount, charge.Received.Amount
+	if charge.Dispute != nil {
+		e.addDispute(*charge.Dispute)
+		if e.DisputeEvent = charge.Dispute.Event; charge.Dispute.Disputed.Currency != charge.Paid.Currency {
+			e.DisputeAmount = charge.Paid.Amount
+		}
 	}
-	if r.Verdict == psp.Pending && len(r.Next) > 0 {
-		e.NextAction = make(map[string]text, len(r.Next))
-		for name, value := range r.Next {
+	if r.Verdict == psp.Succeeded && charge.Paid.Currency != "" {
+		e.Amount, e.Currency = &charge.Paid.Amount, text(charge.Paid.Currency)
+	}
+	if r.Verdict == psp.Pending && len(charge.Next) > 0 {
+		e.NextAction = make(map[string]text, len(charge.Next))
+		for name, value := range charge.Next {
 			e.NextAction[postgres.Text(name)] = text(value)
 		}
 	}
 	return e
+}
+
+func (e *evidence) addDispute(n psp.Notification) {
+	e.DisputeID, e.DisputeAmount, e.Reinstated = text(n.DisputeID), n.Disputed.Amount, n.Reinstated.Amount
+	e.Code, e.RespondBy, e.ReportedAt = text(n.Reason), n.RespondBy, n.ReportedAt
 }
 
 // classify converts the adapter's verdict to two fields of the SQL type payments.evidence: "result" and "conclusive".
@@ -195,20 +230,33 @@ func (r report) classify(m Movement) (result string, conclusive bool) {
 		return "not_applied", r.Barred
 	case psp.Transient:
 		if r.call == sendCall {
-			return "not_applied", r.Ended && r.Invalid != nil
+			return "not_applied", r.Ended && r.charge.Invalid != nil
 		}
 	case psp.Terminal:
 		ended := r.Ended || r.call == queryCall || r.call == closeCall
 		switch {
-		case r.Reversed, ended && m.Kind == Refund:
+		case r.charge.Reversed, ended && m.Kind == Refund:
 			return "returned", true
 		case r.call == closeCall:
 			return "closed", true
-		case r.Again && m.origin == automatic: // An automatic refund that may succeed later, such as with more funds, stays open.
+		case r.refund.Again && m.origin == automatic: // An automatic refund that may succeed later, such as with more funds, stays open.
 			return "not_applied", false
 		}
 		return "declined", ended
 	case psp.InDoubt:
 	}
 	return "unknown", false
+}
+
+// classifyRejection returns the value of payments.evidence.rejection for a refund's failure code.
+func classifyRejection(provider psp.Descriptor, code string) string {
+	switch {
+	case slices.Contains(provider.RefundFailures[psp.RefundAlreadyMade], code):
+		return "refunded"
+	case slices.Contains(provider.RefundFailures[psp.RefundTooLarge], code), code == psp.CodeAlreadyReturned:
+		return "unexplained"
+	case provider.DecideRefundRemedy(code) == psp.RepayOtherwise:
+		return "final"
+	}
+	return ""
 }

@@ -31,7 +31,7 @@ type Result struct {
 	//   - spent: the provider accepts no further request under this reference.
 	inUse, spent bool
 	// fallback accompanies inUse when the provider has rejected the adapter's first choice of parameters. It tells the
-	// adapter which parameters to send under the new reference (see psp.Result.Fallback).
+	// adapter which parameters to send under the new reference (see psp.ChargeResult.Fallback).
 	fallback string
 	// err is set if a refund failed at the provider, and the database did not confirm that it stored the failure.
 	// RefundOrder returns it, so that the client retries instead of waiting for a webhook that may never come.
@@ -78,7 +78,7 @@ func (a *attempt) conclude(ctx context.Context, r *report, try caller) (Result, 
 	var e *evidence
 	if r != nil {
 		e = a.evidenceOf(*r)
-		a.movement.anticipate(r.Result)
+		a.movement.anticipate(*r)
 	}
 	for {
 		result, err := a.store(ctx, e, try)
@@ -102,8 +102,8 @@ func explain(result Result, r *report) Result {
 	}
 	result.Code, result.RetryAfter = result.Movement.FailureCode, max(result.RetryAfter, r.RetryAfter)
 	if result.Outcome == Released {
-		result.Invalid, result.inUse = r.invalidField(), r.InUse || r.Repeated
-		result.spent, result.fallback = r.Spent, r.Fallback
+		result.Invalid, result.inUse = r.invalidField(), r.charge.InUse || r.charge.Repeated
+		result.spent, result.fallback = r.Spent, r.charge.Fallback
 		if r.Verdict == psp.Transient && r.Err == nil {
 			result.Outcome = Rejected
 		}

@@ -33,7 +33,8 @@ func TestAChargeWritesItsKeyAsTheGuardDoes(t *testing.T) {
 	require.NoError(t, err)
 	same()
 	_, err = owner.Exec(t.Context(), `
-		SELECT payments.finish_attempt('m', 'o1', i.fence, 'o1', 'ch_o1', '{"result": "succeeded"}', 'succeeded', 201, '{"A": "b"}', 'done')
+		SELECT payments.finish_attempt('m', 'o1', i.fence, 'o1', 'ch_o1',
+			'{"result": "succeeded", "amount": 1000, "currency": "CNY"}', 'succeeded', 201, '{"A": "b"}', 'done')
 		  FROM guard.inspect('m', 'o1') AS i`)
 	require.NoError(t, err)
 	_, err = owner.Exec(t.Context(), `SELECT guard.complete('m', 'k', i.fence, 201, '{"A": "b"}', 'done') FROM guard.inspect('m', 'k') AS i`)

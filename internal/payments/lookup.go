@@ -92,9 +92,14 @@ func (s *Service) lookUpUnknown(ctx context.Context, merchant, orderID string) b
 	return needed
 }
 
-// QueryStatus asks the provider about a charge or refund, which need not have a database row. It records nothing.
-func (s *Service) QueryStatus(ctx context.Context, m Movement) psp.Result {
-	return s.queryStatus(ctx, m).Result
+// QueryCharge asks the provider about a charge, which need not have a database row. It records nothing.
+func (s *Service) QueryCharge(ctx context.Context, m Movement) psp.ChargeResult {
+	return s.queryStatus(ctx, m).charge
+}
+
+// QueryRefund is like QueryCharge, for a refund.
+func (s *Service) QueryRefund(ctx context.Context, m Movement) psp.RefundResult {
+	return s.queryStatus(ctx, m).refund
 }
 
 // StopDebit tries to close a direct debit at its provider. The debit need not have a database row.
@@ -106,17 +111,17 @@ func (s *Service) QueryStatus(ctx context.Context, m Movement) psp.Result {
 // The caller may pass a charge that is already stored as failed, because payonce may have resent it and lost the
 // record of that resend. Once such a debit can no longer take money, StopDebit also records that no retry may reuse
 // its reference.
-func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error) {
-	closed := s.closeCharge(ctx, m, "closed").Result
+func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.ChargeResult, error) {
+	closed := s.closeCharge(ctx, m, "closed").charge
 	switch {
 	case closed.Verdict == psp.Succeeded, closed.Debiting:
 		return closed, nil
 	case closed.Verdict != psp.Terminal && !closed.Barred:
-		return closed, errors.Join(fmt.Errorf("close charge %s: it can still be paid: %s %s", m.ID, closed.Code, closed.Message), closed.Err)
+		return closed, errors.Join(fmt.Errorf("close charge %s: it can still be paid: %s", m.ID, closed.Code), closed.Err)
 	case m.Status != Failed:
 		return closed, nil
 	}
-	spent := report{psp.Result{Verdict: psp.NotFound, Barred: true, Spent: true}, closeCall}
+	spent := report{Response: psp.Response{Verdict: psp.NotFound, Barred: true, Spent: true}, call: closeCall}
 	_, err := s.recordEvidence(ctx, m, spent.evidence(m), nil)
 	return closed, err
 }
@@ -126,8 +131,8 @@ func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.Result, error)
 //
 // If nothing proves that the payment is ours, no charge is recorded and the returned Movement has an empty ID. A case
 // may be opened instead.
-func (s *Service) AdoptPayment(ctx context.Context, m Movement, paid psp.Result) (Movement, error) {
-	e := report{paid, queryCall}.evidence(m)
+func (s *Service) AdoptPayment(ctx context.Context, m Movement, paid psp.ChargeResult) (Movement, error) {
+	e := reportCharge(paid, queryCall).evidence(m)
 	e.Provider, e.Account, e.Prefix = m.Provider, m.Account, s.account(m.Account).NumberPrefix
 	e.Number, e.OrderID = text(m.Number), text(cmp.Or(paid.Mark.OrderID, m.OrderID))
 	if paid.Debiting { // Restoring the order needs an amount, which the provider reports only for a success.

@@ -79,10 +79,7 @@ func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, ch
 		Provider: charge.Provider, Account: charge.Account, Money: charge.Money, Parent: &charge,
 	}
 	refund.Money.Amount = request.Amount
-	refunds, responded = SearchAttempts(ctx, refund, attempts, func(ctx context.Context, m Movement) (psp.Result, bool) {
-		found := s.queryStatus(ctx, m)
-		return found.Result, found.Verdict.IsConclusive()
-	})
+	refunds, responded = SearchAttempts(ctx, refund, attempts, s.QueryRefund)
 	return refunds, responded, nil
 }
 
@@ -92,7 +89,7 @@ func (s *Service) findLostRetries(ctx context.Context, request RefundRequest, ch
 // If an attempt's row was lost, its exact reference may be unknown. So attempts[i] lists every reference that attempt
 // i may have used. If refund.Number is set, that reference is queried first.
 func SearchAttempts(
-	ctx context.Context, refund Movement, attempts [][]string, query func(context.Context, Movement) (psp.Result, bool),
+	ctx context.Context, refund Movement, attempts [][]string, query func(context.Context, Movement) psp.RefundResult,
 ) (refunds []psp.Notification, responded bool) {
 	m, charge := refund, refund.Parent
 	m.TradeNo = ""
@@ -106,8 +103,8 @@ func SearchAttempts(
 	}
 	for _, references := range attempts {
 		for _, m.Number = range slices.Compact(references) {
-			found, responded := query(ctx, m)
-			if !responded {
+			found := query(ctx, m)
+			if !found.Verdict.IsConclusive() {
 				return refunds, found.TradeNo != "" // A refund of another amount has this reference; asking again would not change that.
 			}
 			if event, exists := found.Verdict.RefundEvent(); exists {

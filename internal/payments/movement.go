@@ -75,7 +75,7 @@ type Movement struct {
 	// Submitted means that the charge is pending because the buyer chose a slow method: a voucher, a bank transfer or
 	// a bank debit.
 	Submitted bool
-	// SavedMethod, Advice and NeedsBuyer are as in psp.Result.
+	// SavedMethod, Advice and NeedsBuyer are as in psp.ChargeResult.
 	SavedMethod, Advice string
 	NeedsBuyer          bool
 	// Unused means that the provider rejected the merchant on this charge's last request, which may be sent again.
@@ -166,19 +166,20 @@ func (m Movement) movesMoney() bool { return m.direct || m.origin == legacy }
 
 // anticipate updates m to the state that SQL will probably store for this result. The response can then be built
 // before the database call.
-func (m *Movement) anticipate(result psp.Result) {
-	switch result.Verdict {
+func (m *Movement) anticipate(r report) {
+	result := r.charge
+	switch r.Verdict {
 	case psp.Succeeded:
 		m.Status, m.FailureCode, m.FailureMessage = Succeeded, "", ""
 	case psp.Pending:
 		m.Status, m.FailureCode, m.FailureMessage = Pending, "", ""
 		m.Next, m.Debiting, m.Submitted = result.Next, result.Debiting, result.Submitted
 	case psp.Terminal:
-		m.Status, m.FailureCode, m.FailureMessage = Failed, result.Code, result.Message
+		m.Status, m.FailureCode, m.FailureMessage = Failed, r.Code, r.Message
 	default:
 		return
 	}
-	m.TradeNo, m.SavedMethod, m.Advice, m.NeedsBuyer = result.TradeNo, result.SavedMethod, result.Advice, result.NeedsBuyer
+	m.TradeNo, m.SavedMethod, m.Advice, m.NeedsBuyer = r.TradeNo, result.SavedMethod, result.Advice, result.NeedsBuyer
 	if until := result.PayableUntil; !until.IsZero() && (m.PayableUntil.IsZero() || until.Before(m.PayableUntil)) {
 		m.PayableUntil = until
 	}

@@ -47,14 +47,14 @@ func (s *Service) ApplyNotification(ctx context.Context, account, provider strin
 		Mark: text(n.Mark.ChargeID), OrderID: text(n.Mark.OrderID), PaidAt: n.PaidAt, Code: text(n.Code), Debiting: n.Debiting,
 		Currency: text(n.Money.Currency), OtherAmount: n.OtherMoney.Amount, OtherCurrency: text(n.OtherMoney.Currency),
 		RefundNumber: text(n.RefundID), RefundTradeNo: text(n.RefundTradeNo), RefundAmount: n.Refunded.Amount, RefundedTotal: n.RefundedTotal.Amount,
-		DisputeID: text(n.DisputeID), DisputeAmount: n.Disputed.Amount, RespondBy: n.RespondBy, ReportedAt: n.ReportedAt,
+		ReportedAt: n.ReportedAt, ToMerchant: n.ToMerchant, Received: n.Received.Amount,
+		OtherIDs: texts(n.OtherIDs), SavedMethod: text(n.SavedMethod),
 	}
-	e.OtherIDs, e.SavedMethod, e.Reinstated = texts(n.OtherIDs), text(n.SavedMethod), n.Reinstated.Amount
 	if n.Money.Currency != "" {
 		e.Amount = &n.Money.Amount
 	}
-	if n.DisputeID != "" {
-		e.Code = text(n.Reason)
+	if n.DisputeID != "" || n.Disputed.Amount > 0 {
+		e.addDispute(n)
 	}
 	encoded, err := e.encode()
 	if err != nil {
@@ -71,7 +71,7 @@ func (s *Service) ApplyNotification(ctx context.Context, account, provider strin
 		return "", err
 	}
 	var effect Effect
-	err = s.finishing(cmp.Or(n.Mark.OrderID, n.Number), busyWait).QueryRow(ctx, applyWebhook.SQL, applyWebhook.Args(applyWebhookParams{
+	err = s.finishing(cmp.Or(n.Mark.OrderID, n.Number, n.TradeNo), busyWait).QueryRow(ctx, applyWebhook.SQL, applyWebhook.Args(applyWebhookParams{
 		EventKey: n.Key, Event: string(n.Event), Evidence: encoded, Scope: cmp.Or(merchant, "webhook"),
 		Prefix: s.account(account).NumberPrefix, TTL: s.config.EventTTL, AutoRefund: s.config.AutoRefund,
 	})...).Scan(&effect)

@@ -39,7 +39,7 @@ func (s *Service) TakeByHand(ctx context.Context, o guard.Operation) (ByHand, er
 // EndByHand records what an operator found at the provider: Succeeded, Terminal (declined) or NotFound (no money
 // moved, which frees the key). If a webhook has already given the attempt a result, the operator's finding is ignored,
 // and the key stores the response for the webhook's result.
-func (s *Service) EndByHand(ctx context.Context, taken ByHand, verdict psp.Result, respond Respond) (Result, error) {
+func (s *Service) EndByHand(ctx context.Context, taken ByHand, verdict psp.Response, respond Respond) (Result, error) {
 	if taken.Movement.ID == "" {
 		return Result{}, errNothingToEnd
 	}
@@ -52,5 +52,5 @@ func (s *Service) EndByHand(ctx context.Context, taken ByHand, verdict psp.Resul
 	if taken.Movement.Status != Processing {
 		return a.finish(ctx, nil), nil
 	}
-	return a.finish(ctx, &report{verdict, operatorCall}), nil
+	return a.finish(ctx, &report{Response: verdict, call: operatorCall}), nil
 }

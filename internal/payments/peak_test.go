@@ -32,16 +32,16 @@ type counting struct {
 	beforeQuery      func(n int64)
 }
 
-func (c *counting) Charge(context.Context, psp.ChargeRequest) psp.Result {
+func (c *counting) Charge(context.Context, psp.ChargeRequest) psp.ChargeResult {
 	c.charges.Add(1)
-	return psp.Result{Verdict: c.verdict}
+	return psp.Response{Verdict: c.verdict}.ForCharge()
 }
 
-func (c *counting) Query(_ context.Context, trade psp.Trade) psp.Result {
+func (c *counting) Query(_ context.Context, trade psp.Trade) psp.ChargeResult {
 	if n := c.queries.Add(1); c.beforeQuery != nil {
 		c.beforeQuery(n)
 	}
-	return psp.Result{Verdict: psp.Succeeded, Mark: trade.Mark, Paid: price}
+	return psp.ChargeResult{Response: psp.Response{Verdict: psp.Succeeded}, Mark: trade.Mark, Paid: price}
 }
 
 func serviceWith(t *testing.T, pool *pgxpool.Pool, provider psp.Provider) *payments.Service {

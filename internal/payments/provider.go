@@ -1,7 +1,11 @@
 package payments
 
 import (
+	"cmp"
 	"context"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"go.opentelemetry.io/otel/codes"
@@ -29,11 +33,14 @@ func (s *Service) instrument(adapters []psp.Provider) map[string]psp.Provider {
 	return byName
 }
 
-func (c instrumented) call(ctx context.Context, operation string, call func(context.Context) psp.Result) psp.Result {
-	return c.throttle.call(operation, func() psp.Result { return c.count(ctx, operation, call) })
+// providerCall makes a call and returns the common part of its result.
+type providerCall func(context.Context) psp.Response
+
+func (c instrumented) call(ctx context.Context, operation string, call providerCall) psp.Response {
+	return c.throttle.call(operation, func() psp.Response { return c.count(ctx, operation, call) })
 }
 
-func (c instrumented) count(ctx context.Context, operation string, call func(context.Context) psp.Result) psp.Result {
+func (c instrumented) count(ctx context.Context, operation string, call providerCall) psp.Response {
 	start := time.Now()
 	ctx, span := tracing.Start(ctx, c.Name(), operation)
 	defer span.End()
@@ -52,32 +59,70 @@ func (c instrumented) count(ctx context.Context, operation string, call func(con
 }
 
 // Charge implements psp.Provider.
-func (c instrumented) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
-	return c.call(ctx, "charge", func(ctx context.Context) psp.Result {
-		result := providers.Describe(c.Name()).AssignBlame(c.Provider.Charge(ctx, request), request)
+func (c instrumented) Charge(ctx context.Context, request psp.ChargeRequest) (result psp.ChargeResult) {
+	result.Response = c.call(ctx, "charge", func(ctx context.Context) psp.Response {
+		result = providers.Describe(c.Name()).AssignBlame(c.Provider.Charge(ctx, request), request)
+		result.Message = maskFields(result.Message, request.Fields)
 		if result.MerchantFault {
 			c.metrics.AccountRefusals(c.Name()).Inc()
 		}
-		return result
+		return result.Response
 	})
+	return result
+}
+
+// shortestMasked is the length in bytes below which a value would match ordinary words and numbers.
+const shortestMasked = 4
+
+// maskFields replaces the values of a request's provider fields with their names, because a provider's message may
+// quote a payment code or an address.
+func maskFields(message string, fields map[string]string) string {
+	if message == "" {
+		return ""
+	}
+	var pairs []string
+	for _, name := range slices.SortedFunc(maps.Keys(fields), func(a, b string) int {
+		return cmp.Or(cmp.Compare(len(fields[b]), len(fields[a])), cmp.Compare(a, b)) // One value may contain another.
+	}) {
+		if len(fields[name]) >= shortestMasked {
+			pairs = append(pairs, fields[name], "["+name+"]")
+		}
+	}
+	return strings.NewReplacer(pairs...).Replace(message)
 }
 
 // Query implements psp.Provider.
-func (c instrumented) Query(ctx context.Context, trade psp.Trade) psp.Result {
-	return c.call(ctx, "query", func(ctx context.Context) psp.Result { return c.Provider.Query(ctx, trade) })
+func (c instrumented) Query(ctx context.Context, trade psp.Trade) (result psp.ChargeResult) {
+	result.Response = c.call(ctx, "query", func(ctx context.Context) psp.Response {
+		result = c.Provider.Query(ctx, trade)
+		return result.Response
+	})
+	return result
 }
 
 // Close implements psp.Provider.
-func (c instrumented) Close(ctx context.Context, trade psp.Trade) psp.Result {
-	return c.call(ctx, "close", func(ctx context.Context) psp.Result { return c.Provider.Close(ctx, trade) })
+func (c instrumented) Close(ctx context.Context, trade psp.Trade) (result psp.CloseResult) {
+	result.Response = c.call(ctx, "close", func(ctx context.Context) psp.Response {
+		result = c.Provider.Close(ctx, trade)
+		return result.Response
+	})
+	return result
 }
 
 // Refund implements psp.Provider.
-func (c instrumented) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
-	return c.call(ctx, "refund", func(ctx context.Context) psp.Result { return c.Provider.Refund(ctx, request) })
+func (c instrumented) Refund(ctx context.Context, request psp.RefundRequest) (result psp.RefundResult) {
+	result.Response = c.call(ctx, "refund", func(ctx context.Context) psp.Response {
+		result = c.Provider.Refund(ctx, request)
+		return result.Response
+	})
+	return result
 }
 
 // QueryRefund implements psp.Provider.
-func (c instrumented) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
-	return c.call(ctx, "query_refund", func(ctx context.Context) psp.Result { return c.Provider.QueryRefund(ctx, request) })
+func (c instrumented) QueryRefund(ctx context.Context, request psp.RefundRequest) (result psp.RefundResult) {
+	result.Response = c.call(ctx, "query_refund", func(ctx context.Context) psp.Response {
+		result = c.Provider.QueryRefund(ctx, request)
+		return result.Response
+	})
+	return result
 }

@@ -106,6 +106,7 @@ type startRefundParams struct {
 	Listed   string        `sql:"p_listed,text,null"`
 	Queried  string        `sql:"p_queried,text,null"`
 	Waits    string        `sql:"p_lost_waits,jsonb,null"`
+	PaysDebt bool          `sql:"p_pays_debt,boolean"`
 }
 
 var startRefund = postgres.Named[startRefundParams](`SELECT ` + resultColumns + ` FROM payments.start_refund(...) AS r`)

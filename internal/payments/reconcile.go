@@ -14,7 +14,6 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/database/citus"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 	"github.com/payonce/payonce/internal/telemetry/tracing"
 )
@@ -139,7 +138,7 @@ func (s *Service) runTask(ctx context.Context, task taskRow, claimedAt time.Time
 	s.AwaitTurn(ctx, m.Account, m.Provider)
 	a := attempt{Service: s, movement: m, respond: respond, claimedAt: claimedAt, unattended: true}
 	if task.task == sendTask || task.task == resendTask {
-		a.send = func(ctx context.Context) psp.Result { return s.sendRefund(ctx, m, m.Reason) }
+		a.send = func(ctx context.Context) report { return s.sendRefund(ctx, m, m.Reason) }
 	}
 	if task.fence != nil {
 		s.metrics.TakeOver(work, metrics.Reconciler)

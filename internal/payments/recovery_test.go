@@ -43,7 +43,8 @@ func TestOnlyReversiblePaymentsNearALossAreRechecked(t *testing.T) {
 			step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 1000,
 				p_listed => 'no_list')`, "claimed"},
 			step{`status FROM payments.apply_evidence('m', 'ch_k', jsonb_populate_record(NULL::payments.evidence,
-				'{"source": "query", "result": "succeeded", "refunded_total": 1000}'))`, "succeeded"},
+				'{"source": "query", "result": "succeeded", "amount": 1000, "currency": "CNY",
+				"refunded_total": 1000}'))`, "succeeded"},
 			step{`test.summary()`, "paid 0; charge succeeded, refund processing"}),
 	})
 }
@@ -126,7 +127,7 @@ func TestRecoveryWindow(t *testing.T) {
 		"a lost refund is repeated with another amount": then(orderPaid,
 			step{`test.refund('o', 'k1', 'r')`, "claimed"},
 			step{`test.event('refund_partial', '{"refund_number": "r", "refund_amount": 200}')`, "applied"},
-			step{`test.summary()`, "partially_refunded 200; charge succeeded, refund succeeded"}),
+			step{`test.summary()`, "partially_refunded 200; charge succeeded, refund succeeded; case refund_failed"}),
 		"the retry of a lost refund takes over what the provider reported": then(orderPaid, commitsLost,
 			step{`test.refund('o', 'k1', 'r')`, "look_first"},
 			step{`test.event('refund_partial', '{"refund_number": "r", "refund_amount": 300}')`, "applied"}, lookedUp("{}"),
@@ -165,7 +166,8 @@ func TestRefundsAfterALoss(t *testing.T) {
 	inWindow := then(orderPaid, commitsLost, lookedUp("{}"))
 	reportTotal := func(total string) step {
 		return step{`(movement).status FROM payments.record_evidence('m', 'o', 'ch_k',
-			'{"source": "query", "result": "succeeded", "refunded": true, "refunded_total": ` + total + `}')`, "succeeded"}
+			'{"source": "query", "result": "succeeded", "amount": 1000, "currency": "CNY",
+				"refunded": true, "refunded_total": ` + total + `}')`, "succeeded"}
 	}
 	reportAutomaticRefund := func(event string) step {
 		return step{`test.event('` + event + `', jsonb_build_object('refund_amount', 1000, 'refund_number', payments.derive_automatic_refund_id(m)))

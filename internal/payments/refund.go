@@ -12,7 +12,6 @@ import (
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/money"
-	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/telemetry/metrics"
 )
 
@@ -30,6 +29,9 @@ type RefundRequest struct {
 	Amount   int64
 	Reason   string
 	Metadata map[string]string
+	// PaysDebt means that a new refund pays what the buyer is owed first, as one without a RefundID does. Otherwise
+	// its amount is owed in addition.
+	PaysDebt bool
 }
 
 // RefundOrder claims the key and, when it is claimed, refunds the order. As with ChargeOrder, an error means that the database failed.
@@ -53,6 +55,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		OrderID: request.OrderID, RefundID: request.RefundID, Token: rand.Text(), Amount: request.Amount, Accounts: accounts,
 		Metadata: encodeStrings(request.Metadata), Lease: s.config.Lease, TTL: s.config.TTL,
 		Reason: request.Reason, Gaps: s.accounts.Load().refundGaps, Waits: s.accounts.Load().lostRefundWaits,
+		PaysDebt: request.PaysDebt,
 	}
 	for waited, listed := false, false; ; {
 		claimedAt := clock.Now()
@@ -88,7 +91,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		if started.Outcome != queryFirst {
 			result := s.runClaim(ctx, metrics.Refund, row, attempt{
 				movement: started.Movement, respond: respond, claimedAt: claimedAt,
-				send: func(ctx context.Context) psp.Result { return s.sendRefund(ctx, started.Movement, request.Reason) },
+				send: func(ctx context.Context) report { return s.sendRefund(ctx, started.Movement, request.Reason) },
 			}, request.Guard)
 			return result, result.err
 		}
@@ -96,7 +99,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		if err != nil {
 			return Result{}, err
 		}
-		if !found.Verdict.IsConclusive() {
+		if !found.Verdict.IsConclusive() && !found.refund.Unnamed { // Only a resend settles an unnamed refund.
 			// Return RefundInProgress, because this request has started nothing. LeftInDoubt would tell the client that
 			// the reconciler will finish its refund.
 			return Result{Outcome: RefundInProgress, Movement: earlier, RetryAfter: max(time.Second, found.RetryAfter)}, nil

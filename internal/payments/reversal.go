@@ -28,8 +28,9 @@ const withdrawReversalSQL = `SELECT payments.withdraw_reversal(p_merchant => $1:
 // first calls the SQL function payments.start_reversal, which decides whether the reversal may be sent and records it.
 //
 // status is the result of the status query that began at queriedAt. It is returned if no reversal is sent.
-func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Result, queriedAt time.Time) psp.Result {
-	if status.Verdict == psp.Succeeded && status.Mark.ChargeID != "" && OwnerDigits(status.Mark.ChargeID) != OwnerDigits(m.ID) {
+func (s *Service) reverseCharge(ctx context.Context, m Movement, status report, queriedAt time.Time) report {
+	mark := status.charge.Mark.ChargeID
+	if status.Verdict == psp.Succeeded && mark != "" && OwnerDigits(mark) != OwnerDigits(m.ID) {
 		return status // Another system's payment has our reference.
 	}
 	policy, deadline := s.policyOf(m), s.config.Deadline
@@ -56,8 +57,9 @@ func (s *Service) reverseCharge(ctx context.Context, m Movement, status psp.Resu
 		if status.Verdict == psp.Succeeded {
 			trade.TradeNo = status.TradeNo
 		}
-		result = s.logResult(ctx, m, "reverse", s.providerOf(ctx, m).Close(ctx, trade))
-		unapplied = result.ReversalRefused
+		var reversal psp.Reversal
+		result, reversal = s.sendClose(ctx, m, "reverse", trade)
+		unapplied = reversal == psp.ReversalRefused
 	}
 	if unapplied {
 		// start_reversal has recorded the reversal as sent, but it was refused or never sent. Remove that record.

@@ -112,7 +112,8 @@ func TestOnlyProofEndsDoubt(t *testing.T) {
 			step{`test.finish('k', '{"result": "not_applied"}')`, "released unsent"},
 			step{`test.age('1 hour')`, ""},
 			step{`task FROM payments.claim_due_movement('m', 'o', 'ch_k')`, "query"},
-			step{`(movement).status FROM payments.record_evidence('m', 'o', 'ch_k', '{"result": "succeeded"}')`, "succeeded"}),
+			step{`(movement).status FROM payments.record_evidence('m', 'o', 'ch_k',
+				'{"result": "succeeded", "amount": 1000, "currency": "CNY"}')`, "succeeded"}),
 		"a stale query cannot release what another holder is sending": then(debitInDoubt, retryDebit,
 			step{`(movement).status FROM payments.record_evidence('m', 'o', 'ch_k', '{"result": "not_applied"}', 1)`, "processing"}),
 		"a webhook that came first is the result": {
@@ -324,14 +325,14 @@ func TestALostRetryOfAFailedRefundBelongsToThatRefund(t *testing.T) {
 	})
 }
 
-func TestRefundThatAWebhookFailsOpensACaseIfItsClientHasLeft(t *testing.T) {
+func TestRefundThatAWebhookFailsHasOneCaseIfItsClientHasLeft(t *testing.T) {
 	t.Parallel()
-	const summary = "paid 0; charge succeeded, refund returned"
+	const summary = "paid 0; charge succeeded, refund returned; case refund_failed"
 	failed := then(codeShown, step{`test.event('paid')`, "applied"},
 		step{`outcome FROM payments.start_refund('m', 'k1', 'p', sha256('a'), 'o', 'r', 'k1', 400)`, "claimed"},
 		step{`test.event('refund_failed', jsonb_build_object('refund_number', number)) FROM payments.movements WHERE kind = 'refund'`, "applied"},
 		step{`test.summary()`, summary})
-	reported := step{`test.summary()`, summary + "; case refund_failed"}
+	reported := step{`test.summary()`, summary}
 	runScenarios(t, map[string][]step{
 		"the server stores its report late": then(failed,
 			step{`outcome FROM payments.movements AS m, payments.finish_attempt('m', 'k1', m.fence, 'o', 'r', '{"result": "succeeded", "unattended": true}')

@@ -34,19 +34,19 @@ func (stub) DebitsDirectly(psp.ChargeRequest) bool { return true }
 // recorder is a provider that returns the same result for every charge and refund, and records their references.
 type recorder struct {
 	stub
-	result     psp.Result
+	result     psp.ChargeResult
 	references []string
 	mark       psp.Mark
 }
 
-func (r *recorder) Charge(_ context.Context, request psp.ChargeRequest) psp.Result {
+func (r *recorder) Charge(_ context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	r.references, r.mark = append(r.references, request.Number), request.Mark
 	return r.result
 }
 
-func (r *recorder) Refund(_ context.Context, request psp.RefundRequest) psp.Result {
+func (r *recorder) Refund(_ context.Context, request psp.RefundRequest) psp.RefundResult {
 	r.references = append(r.references, request.RefundID)
-	return r.result
+	return r.result.ForRefund()
 }
 
 func respond(payments.Movement) (guard.Response, error) {
@@ -62,7 +62,7 @@ var price = money.Money{Amount: 1000, Currency: "CNY"}
 
 func newService(t *testing.T, pool *pgxpool.Pool, limits payments.Config) (*payments.Service, *recorder) {
 	t.Helper()
-	provider := &recorder{result: psp.Result{Verdict: psp.Succeeded}}
+	provider := &recorder{result: psp.ChargeResult{Response: psp.Response{Verdict: psp.Succeeded}, Paid: price}}
 	service, err := payments.New(pool, []psp.Provider{provider}, limits, slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	return service, provider
@@ -125,7 +125,7 @@ func TestReconcilerClaimsNothingBeforeItsServerHasCheckedIn(t *testing.T) {
 	db, witness, config := pgtest.New(t), &cutOffWitness{}, payments.DefaultConfig()
 	config.Witness = witness
 	service, provider := newService(t, db.Pool(t), config)
-	provider.result = psp.Result{Verdict: psp.Pending}
+	provider.result = psp.Response{Verdict: psp.Pending}.ForCharge()
 	chargeOrder(t, service, "k", "o1")
 	due := payments.Due{Merchant: "m", OrderID: "o1"}
 	require.NoError(t, db.Conn(t).QueryRow(t.Context(), "UPDATE payments.movements SET due_at = '2000-01-01' RETURNING movement_id").Scan(&due.MovementID))
@@ -145,7 +145,7 @@ func TestRetryAfterPausesOneOperation(t *testing.T) {
 	t.Parallel()
 	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultConfig())
 	chargeOrder(t, service, "k0", "paid")
-	provider.result = psp.Result{Verdict: psp.Transient, Code: "rate_limit", RetryAfter: time.Hour}
+	provider.result = psp.Response{Verdict: psp.Transient, Code: "rate_limit", RetryAfter: time.Hour}.ForCharge()
 	for _, order := range []string{"o1", "o2"} {
 		result := chargeOrder(t, service, order, order)
 		require.Equal(t, payments.Rejected, result.Outcome)
@@ -192,8 +192,8 @@ func TestACommandLeavesLookupsToTheServers(t *testing.T) {
 	require.Equal(t, 1, waiting)
 }
 
-func (*recorder) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
-	return psp.Result{Verdict: psp.NotFound, Code: "10000"}
+func (*recorder) QueryRefund(context.Context, psp.RefundRequest) psp.RefundResult {
+	return psp.Response{Verdict: psp.NotFound, Code: "10000"}.ForRefund()
 }
 
 // payonce sends what it believes is a refund's first request, but the provider replays a stored error for that
@@ -203,7 +203,7 @@ func TestAReplayedErrorOfAnUnrecordedRequestIsInDoubt(t *testing.T) {
 	t.Parallel()
 	service, provider := newService(t, pgtest.New(t).Pool(t), payments.DefaultConfig())
 	chargeOrder(t, service, "k", "o")
-	provider.result = psp.Result{Verdict: psp.InDoubt, Replayed: true, Spent: true}
+	provider.result = psp.Response{Verdict: psp.InDoubt, Replayed: true, Spent: true}.ForCharge()
 	result, err := service.RefundOrder(t.Context(), payments.RefundRequest{Guard: keyed("r"), OrderID: "o", Amount: 1}, respond)
 	require.NoError(t, err)
 	require.Equal(t, payments.LeftInDoubt, result.Outcome)
@@ -216,13 +216,13 @@ type pages struct{ recorder }
 
 func (*pages) Policy() psp.Policy                            { return psp.Policy{BankDebits: true} }
 func (*pages) DebitsDirectly(request psp.ChargeRequest) bool { return request.Method == "card" }
-func (*pages) Close(context.Context, psp.Trade) psp.Result {
-	return psp.Result{Code: "rate_limit", RetryAfter: time.Minute}
+func (*pages) Close(context.Context, psp.Trade) psp.CloseResult {
+	return psp.Response{Code: "rate_limit", RetryAfter: time.Minute}.ForClose()
 }
 
 func TestNoCardIsDebitedBesideAnUncheckedPage(t *testing.T) {
 	t.Parallel()
-	provider := &pages{recorder{result: psp.Result{Verdict: psp.Pending}}}
+	provider := &pages{recorder{result: psp.Response{Verdict: psp.Pending}.ForCharge()}}
 	service, err := payments.New(pgtest.New(t).Pool(t), []psp.Provider{provider}, payments.DefaultConfig(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	for i, try := range []struct {

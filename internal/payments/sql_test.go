@@ -30,7 +30,8 @@ DECLARE
 BEGIN
 	SELECT m.* INTO STRICT v_row FROM payments.movements AS m, guard.inspect('m', p_key) AS i
 	 WHERE m.due_at IS NOT NULL AND m.idempotency_key = p_key AND m.fence = i.fence;
-	v_result := payments.finish_attempt('m', p_key, v_row.fence, v_row.order_id, v_row.movement_id, '{"in_flight_window": "10 min"}' || p_evidence);
+	v_result := payments.finish_attempt('m', p_key, v_row.fence, v_row.order_id, v_row.movement_id,
+		jsonb_build_object('in_flight_window', '10 min', 'amount', 1000, 'currency', 'CNY') || p_evidence);
 	IF v_result.outcome = 'superseded' THEN
 		v_result := payments.finish_attempt('m', p_key, v_row.fence, v_row.order_id, v_row.movement_id, NULL, (v_result.movement).status, 201);
 	END IF;

@@ -50,7 +50,7 @@ func newLimiter(perSecond int) *rate.Limiter {
 
 // call runs a provider call, unless the provider has asked us to pause this kind of operation, as with Retry-After.
 // During such a pause it sends nothing, and returns the rejection that the provider would send.
-func (t *throttle) call(operation string, call func() psp.Result) psp.Result {
+func (t *throttle) call(operation string, call func() psp.Response) psp.Response {
 	if operation == "close" {
 		operation = "query" // A close may include a status query, so the two share one pause.
 	}
@@ -58,7 +58,7 @@ func (t *throttle) call(operation string, call func() psp.Result) psp.Result {
 	paused := t.pauses[operation]
 	t.mu.Unlock()
 	if left := paused.until.Sub(clock.Now()); left > 0 {
-		return psp.Result{Verdict: psp.Transient, Code: paused.code, Message: pausedMessage, RetryAfter: left}
+		return psp.Response{Verdict: psp.Transient, Code: paused.code, Message: pausedMessage, RetryAfter: left}
 	}
 
 	result := call()
@@ -127,10 +127,10 @@ type throttledLister struct {
 // ListRefunds implements psp.RefundLister.
 func (l throttledLister) ListRefunds(ctx context.Context, trade psp.Trade) (refunds []psp.Notification, err error) {
 	err = errors.New(pausedMessage)
-	l.throttle.call("list_refunds", func() psp.Result {
+	l.throttle.call("list_refunds", func() psp.Response {
 		var progress psp.ListProgress
 		refunds, err = l.next.ListRefunds(progress.Attach(ctx), trade)
-		return psp.Result{RetryAfter: progress.RetryAfter()}
+		return psp.Response{RetryAfter: progress.RetryAfter()}
 	})
 	return refunds, err
 }

@@ -95,7 +95,7 @@ func (p *Proxy) respondWithoutClaim(w http.ResponseWriter, r *http.Request, rule
 	case guard.Replay:
 		p.replay(w, r, rule, claim.Response)
 	case guard.Mismatch:
-		httpserver.WriteProblem(w, keyReused.Problem())
+		httpserver.WriteProblem(w, httpserver.KeyReused.Problem())
 	default:
 		httpserver.RetryAfter(w, claim.RetryAfter)
 		httpserver.WriteProblem(w, httpserver.KeyInProgress.Problem())

@@ -19,9 +19,6 @@ var (
 	outcomeUnknownTimeout = httpserver.NewKind(codeOutcomeUnknown, http.StatusGatewayTimeout, titleOutcomeUnknown, httpserver.RetrySameKey)
 	outcomeUnknown        = httpserver.NewKind(codeOutcomeUnknown, http.StatusConflict, titleOutcomeUnknown, httpserver.RetrySameKey)
 	answerNotStored       = httpserver.NewKind("answer_not_stored", http.StatusConflict, "The work was done; its answer was too large to be stored", httpserver.RetryNever)
-	// keyReused means that the key was already used for a different request. The proxy advises against any retry. If
-	// it advised a new key, a client might retry automatically and repeat the work of the first request.
-	keyReused = httpserver.KeyReused.WithRetry(httpserver.RetryNever)
 )
 
 const (
@@ -33,6 +30,6 @@ const (
 func Kinds() []httpserver.Kind {
 	return []httpserver.Kind{
 		scopeMissing, streamRefused, upstreamUnavailable, upstreamBroke, outcomeUnknownBroke, outcomeUnknownTimeout,
-		outcomeUnknown, answerNotStored, keyReused,
+		outcomeUnknown, answerNotStored, httpserver.KeyReused,
 	}
 }

@@ -24,6 +24,9 @@ type CardRules struct {
 	NullInvoiceNo bool
 	// UnsignedErrors sends the errors of token requests and inquiries without a signature.
 	UnsignedErrors bool
+	// UnnamedRefunds leaves userDefined1 out of the list of refunds, as 2C2P's own sample does. A pending refund then
+	// also gets the code 42 instead of 00.
+	UnnamedRefunds bool
 }
 
 // SetCardRules changes the rules for all later requests.

@@ -70,6 +70,9 @@ type Trade struct {
 	Processing bool
 	// PendingRefunds are the amounts of the accepted refunds that are not in the ledger yet.
 	PendingRefunds []int64
+	// Stranded is the part of the ledger's refunds that waits at the provider, because it could not reach the buyer.
+	// Redirected is the part that went to the merchant instead.
+	Stranded, Redirected int64
 	// Entries are the trade's ledger entries.
 	Entries []Entry
 }
@@ -97,6 +100,15 @@ func (s *Simulator) Trades() []Trade {
 		for _, r := range s.providers[stripeName].(*stripeAPI).refunds {
 			if r.trade == t && r.status == stripePending {
 				all[i].PendingRefunds = append(all[i].PendingRefunds, r.amount)
+			} else if r.trade == t && r.status == stripeNeedsAction {
+				all[i].Stranded += r.amount
+			}
+		}
+		for _, r := range t.refunds {
+			if r.undelivered {
+				all[i].Stranded += r.amount
+			} else if r.toMerchant {
+				all[i].Redirected += r.amount
 			}
 		}
 	}

@@ -79,6 +79,8 @@ type refund struct {
 	at        time.Time
 	// undelivered means that the buyer's account did not accept the money.
 	undelivered bool
+	// toMerchant means that the merchant then had the money sent to its own account.
+	toMerchant bool
 }
 
 // payable tells whether the buyer can still pay.

@@ -1,7 +1,9 @@
 package pspsim
 
 import (
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/payonce/payonce/internal/clock"
@@ -16,6 +18,9 @@ const (
 
 // eventNeedsFunds reports a voucher or a bank transfer that waits for its buyer's money.
 const eventNeedsFunds = "needs_funds"
+
+// eventPartlyFunded reports a bank transfer of less than the intent's amount.
+const eventPartlyFunded = "partly_funded"
 
 // act implements ownActions. It simulates something that the buyer, a bank or Stripe does to the payment, such as
 // declining it or failing its refund.
@@ -38,6 +43,16 @@ func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 		return name, a.submitDelayed(i, stripeNeedsAction)
 	case actDebitSucceeds, actDebitFails:
 		return name, a.endDelayed(i, name == actDebitSucceeds)
+	case "transfer_short":
+		return name, a.fundPartly(i)
+	case "pay_less":
+		return eventPaid, a.payLess(i)
+	case "clear_metadata":
+		i.Values = maps.Clone(i.Values)
+		maps.DeleteFunc(i.Values, func(key string, _ []string) bool { return strings.HasPrefix(key, "metadata[") })
+		return name, true
+	case "refund_bounces":
+		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripeNeedsAction})
 	case "send_receipt":
 		return name, a.sendReceipt(i)
 	case actRefundSucceeds:
@@ -99,6 +114,26 @@ func (a *stripeAPI) submitDelayed(i *stripeIntent, phase string) bool {
 	return true
 }
 
+// fundPartly makes 85% of a bank transfer arrive. The intent goes on waiting for the rest
+// (docs.stripe.com/payments/bank-transfers/accept-a-payment).
+func (a *stripeAPI) fundPartly(i *stripeIntent) bool {
+	if i.intentStatus() != stripeNeedsAction || i.submittedAt.IsZero() || i.hasVoucher || i.funded > 0 {
+		return false
+	}
+	i.funded = i.amount * 85 / 100
+	a.announce(i.trade, event{kind: eventPartlyFunded})
+	return true
+}
+
+// payLess makes the buyer pay an intent whose amount somebody has lowered to 70%.
+func (a *stripeAPI) payLess(i *stripeIntent) bool {
+	if !i.awaitsBuyer() || a.tooLate(i.trade) {
+		return false
+	}
+	i.amount = max(1, i.amount*70/100)
+	return a.buyerPays(i.trade) == nil
+}
+
 // endDelayed makes a submitted bank debit, transfer or voucher succeed or fail. After a failure, the buyer can try
 // another method in a Payment Element, but not in a Checkout Session.
 func (a *stripeAPI) endDelayed(i *stripeIntent, succeeds bool) bool {
@@ -131,7 +166,7 @@ func (a *stripeAPI) sendReceipt(i *stripeIntent) bool {
 	return true
 }
 
-// endNewestRefund makes a refund succeed or fail, as end.last specifies. It picks the intent's newest refund for which
+// endNewestRefund gives a refund the status end.last. It picks the intent's newest refund for which
 // that change is possible. A successful refund can still fail within 30 days (docs.stripe.com/refunds#failed-refunds).
 func (a *stripeAPI) endNewestRefund(i *stripeIntent, end stripeRefundEnd) bool {
 	for _, r := range slices.Backward(a.refunds) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -58,8 +59,10 @@ func (a *stripeAPI) message(t *trade, e event) (message, error) {
 	if kind == "charge.refunded" {
 		data["previous_attributes"] = map[string]any{"amount_refunded": i.units(e.refund.total - e.refund.amount)}
 	}
+	state := fmt.Sprint(object["status"]) + strings.Repeat("+", a.findRefund(i, e.refund).bounces)
+	id := fingerprint(t.number, e.kind, e.refund.number, strconv.Itoa(i.attempts), state)
 	body, err := json.Marshal(map[string]any{
-		"id": "evt_" + fingerprint(t.number, e.kind, e.refund.number, strconv.Itoa(i.attempts), fmt.Sprint(object["status"]))[:24], "object": "event",
+		"id": "evt_" + id[:24], "object": "event",
 		"api_version": a.endpointVersion(), "created": a.eventTime(i, e).Unix(), "type": kind, "data": data,
 		"livemode": false, "pending_webhooks": 1, "request": map[string]any{"id": nil, "idempotency_key": nil},
 	})
@@ -86,6 +89,8 @@ func (a *stripeAPI) told(i *stripeIntent, e event) (kind string, object map[stri
 		return "payment_intent.processing", a.versioned(i, i.object(stripeProcessing))
 	case eventNeedsFunds:
 		return "payment_intent.requires_action", a.versioned(i, i.object(stripeNeedsAction))
+	case eventPartlyFunded:
+		return "payment_intent.partially_funded", a.versioned(i, i.object(stripeNeedsAction))
 	case eventPaid:
 		return "payment_intent.succeeded", a.versioned(i, i.object(stripeSucceeded))
 	case eventFailed:

@@ -29,6 +29,8 @@ type stripeIntent struct {
 	// hasVoucher is true if the submitted payment is a voucher, and false if it is a bank
 	// transfer.
 	hasVoucher bool
+	// funded is the part of the amount that a short bank transfer has brought.
+	funded int64
 	// offersBank means that a bank account was among the payment methods that the intent offered to the buyer.
 	offersBank bool
 }

@@ -72,7 +72,9 @@ func (i *stripeIntent) object(status string) map[string]any {
 			object["next_action"] = map[string]any{"type": voucher, voucher: map[string]any{"number": inventedNumber(i.number)}}
 		} else if !i.submittedAt.IsZero() {
 			const transfer = "display_bank_transfer_instructions"
-			object["next_action"] = map[string]any{"type": transfer, transfer: map[string]any{"type": "eu_bank_transfer"}}
+			object["next_action"] = map[string]any{"type": transfer, transfer: map[string]any{
+				"type": "eu_bank_transfer", "amount_remaining": i.units(i.amount - i.funded),
+			}}
 		}
 	case stripeNeedsMethod:
 		if i.lastError != nil {

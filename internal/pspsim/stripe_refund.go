@@ -18,10 +18,11 @@ type stripeRefund struct {
 	asked                                stripeParams
 	status, pendingReason, failureReason string
 	endedAt                              time.Time // when its status last changed
+	bounces                              int       // how often the buyer's bank has sent it back
 }
 
 // lasts reports whether the refund reduces the refundable amount of its charge.
-func (r *stripeRefund) lasts() bool { return r.status == stripePending || r.status == stripeSucceeded }
+func (r *stripeRefund) lasts() bool { return r.status != stripeFailed }
 
 // givenBack returns the total of an intent's pending and successful refunds.
 func (a *stripeAPI) givenBack(i *stripeIntent) int64 {
@@ -101,18 +102,21 @@ func (a *stripeAPI) makeRefund(i *stripeIntent, asked stripeParams, amount int64
 // The real Stripe takes days, and its sandbox takes minutes.
 const stripeRefundTime = 500 * time.Millisecond
 
-// endRefund moves a refund to its final status. The money of a failed refund
-// returns to the merchant's balance.
+// endRefund changes a refund's status. The money of a failed refund returns to the merchant's balance. That of a
+// refund which the buyer's bank has sent back waits at Stripe, with the status requires_action
+// (docs.stripe.com/refunds).
 func (a *stripeAPI) endRefund(r *stripeRefund, end stripeRefundEnd) bool {
-	if !r.lasts() || r.status == end.last {
+	if !r.lasts() || r.status == end.last || end.last == stripeNeedsAction && r.status != stripeSucceeded {
 		return false
 	}
-	given := r.status == stripeSucceeded
+	given := r.status != stripePending
 	r.status, r.pendingReason, r.endedAt = end.last, "", clock.Now()
 	if end.last == stripeFailed {
 		r.failureReason = end.reason
 	}
 	switch {
+	case end.last == stripeNeedsAction:
+		r.bounces++
 	case end.last == stripeSucceeded && !given:
 		a.giveBack(r.trade, r.refund)
 	case end.last == stripeFailed && given:

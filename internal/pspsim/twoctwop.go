@@ -28,11 +28,14 @@ var twoctwopZone = time.FixedZone("SGT", 8*60*60)
 type twoctwopAPI struct {
 	*Simulator
 	invoices map[*trade]*twoctwopInvoice // guarded by the simulator's lock
+	// rejected has the rejected refund requests, by invoiceNo and idempotencyID. The same lock guards it.
+	rejected map[[2]string]twoctwopRejection
 	rules    atomic.Pointer[CardRules]
 }
 
 func newTwoCTwoP(s *Simulator) *twoctwopAPI {
 	a := &twoctwopAPI{Simulator: s, invoices: map[*trade]*twoctwopInvoice{}}
+	a.rejected = map[[2]string]twoctwopRejection{}
 	a.rules.Store(&CardRules{NullInvoiceNo: true})
 	return a
 }

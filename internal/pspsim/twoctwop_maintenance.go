@@ -113,15 +113,22 @@ func (a *twoctwopAPI) maintain(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.count(twoctwopName, op)
+	lackFunds := func() answer { return a.reject(action, "46", "Insufficient funds for refund.") }
+	process := func() answer { return a.maintained(action) }
+	a.mu.Lock()
+	if earlier, ok := a.rejected[[2]string{action.InvoiceNo, action.IdempotencyID}]; ok {
+		process = a.result(action, earlier.code, earlier.description)
+	}
+	a.mu.Unlock()
 	a.respond(w, r, call{
 		provider: twoctwopName, op: op, payment: action.InvoiceNo, systemError: a.result(action, "99", "Unable to complete the request."),
 		refused:  a.result(action, "44", "Refund rejected."),
 		rejected: func(f Fault) answer { return a.result(action, f.Code, "Request rejected.")() },
 		pending: func() answer {
 			action.hold = true
-			return a.maintained(action)
+			return process()
 		},
-		lowBalance: a.result(action, "46", "Insufficient funds for refund."), do: func() answer { return a.maintained(action) },
+		lowBalance: func() answer { return a.locked(lackFunds) }, do: process,
 	})
 }
 

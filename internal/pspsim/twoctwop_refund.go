@@ -130,6 +130,9 @@ func (a *twoctwopAPI) records(t *trade) *twoctwopRefundList {
 	for _, made := range a.allRefunds(t) {
 		// A refund that was made in 2C2P's dashboard may have no entry in refunds, and then counts as completed.
 		listed := cmp.Or(a.invoices[t].refunds[made.ownNumber], &twoctwopRefund{status: twoctwopRefunded})
+		if a.rules.Load().UnnamedRefunds {
+			listed = &twoctwopRefund{status: listed.status}
+		}
 		list.Refund = append(list.Refund, twoctwopRefundRecord{
 			Amount: twoctwopTwoDecimals(made.amount, t.currency), Status: listed.status, ReferenceNo: made.ownNumber,
 			DateTime: twoctwopTime(made.at), UserDefined1: listed.own.UserDefined1, UserDefined2: listed.own.UserDefined2,
@@ -174,6 +177,7 @@ func (a *twoctwopAPI) refund(t *trade, action twoctwopAction, amount int64) answ
 		}
 		return a.refundTold(t, action, invoice.refunds[before.ownNumber])
 	}
+	refuse = func(code, description string) answer { return a.reject(action, code, description) }
 	switch {
 	case t.status != paid || invoice.voided || a.options.Unsettled:
 		return refuse("12", "Transaction status is not valid to perform your action.")
@@ -204,9 +208,21 @@ func (a *twoctwopAPI) refund(t *trade, action twoctwopAction, amount int64) answ
 	return a.refundTold(t, action, made)
 }
 
+// reject rejects a refund request, and keeps the response for a request that repeats its idempotencyID. The caller
+// holds the simulator's lock.
+func (a *twoctwopAPI) reject(action twoctwopAction, code, description string) answer {
+	if action.IdempotencyID != "" {
+		a.rejected[[2]string{action.InvoiceNo, action.IdempotencyID}] = twoctwopRejection{code, description}
+	}
+	return a.result(action, code, description)()
+}
+
 func (a *twoctwopAPI) refundTold(t *trade, action twoctwopAction, made *twoctwopRefund) answer {
 	told := a.told(t, nil)
 	told.Amount, told.RefundReferenceNo, told.Status = twoctwopTwoDecimals(made.amount, t.currency), made.ownNumber, made.status
+	if made.status == twoctwopRefundPending && a.rules.Load().UnnamedRefunds {
+		told.RespCode, told.RespDesc = "42", "Refund pending."
+	}
 	return a.sealed(action, told)
 }
 

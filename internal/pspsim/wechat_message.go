@@ -45,7 +45,8 @@ func (a *wechatAPI) message(t *trade, e event) (message, error) {
 		originalType, url = "refund", e.refund.notifyURL
 		content = map[string]any{
 			"mchid": a.options.Keys.WeChatMchID, "transaction_id": t.tradeNo, "out_trade_no": t.outTradeNo,
-			"refund_id": e.refund.ownNumber, "out_refund_no": e.refund.number, "refund_status": status, "user_received_account": "支付用户零钱",
+			"refund_id": e.refund.ownNumber, "out_refund_no": e.refund.number, "refund_status": status,
+			"user_received_account": e.refund.nameReceiver(),
 			"amount": map[string]any{
 				"total": t.amount, "refund": e.refund.amount, "payer_total": t.amount, "payer_refund": e.refund.amount,
 			},

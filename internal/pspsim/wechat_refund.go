@@ -185,20 +185,41 @@ func (a *wechatAPI) deliver(r wechatRequest) answer {
 			return a.parameterError("/bank_account", "the value is missing, not sealed or no account")
 		}
 	}
-	for i := range t.refunds {
-		if t.refunds[i].number == made.number {
-			t.refunds[i].undelivered = false
-			made = t.refunds[i]
-		}
-	}
-	a.announce(t, refundEvent(t, made))
+	made, _ = a.redirect(t, made.number, to.Type == "MERCHANT_BANK_CARD")
 	return a.json(http.StatusOK, wechatRefund(t, made, wechatProcessing))
+}
+
+// redirect sends an undelivered refund to the buyer or the merchant. An empty number selects the oldest such refund.
+func (a *wechatAPI) redirect(t *trade, number string, toMerchant bool) (refund, bool) {
+	i := slices.IndexFunc(t.refunds, func(r refund) bool { return r.undelivered && (number == "" || r.number == number) })
+	if i < 0 {
+		return refund{}, false
+	}
+	t.refunds[i].undelivered, t.refunds[i].toMerchant = false, toMerchant
+	a.announce(t, refundEvent(t, t.refunds[i]))
+	return t.refunds[i], true
+}
+
+// act implements ownActions. It redirects an undelivered refund, as staff do on the merchant platform.
+func (a *wechatAPI) act(t *trade, name string) (kind string, ok bool) {
+	if toMerchant := name == "refund_to_merchant"; toMerchant || name == "refund_to_buyer" {
+		_, ok = a.redirect(t, "", toMerchant)
+	}
+	return name, ok
+}
+
+// nameReceiver returns a refund's user_received_account, as the official SDK documents it.
+func (r refund) nameReceiver() string {
+	if r.toMerchant {
+		return "商户结算银行账户"
+	}
+	return "支付用户零钱"
 }
 
 func wechatRefund(t *trade, r refund, status string) map[string]any {
 	told := map[string]any{
 		"refund_id": r.ownNumber, "out_refund_no": r.number, "transaction_id": t.tradeNo, "out_trade_no": t.outTradeNo,
-		"channel": "ORIGINAL", "user_received_account": "支付用户零钱", "status": status, "create_time": wechatTime(r.at),
+		"channel": "ORIGINAL", "user_received_account": r.nameReceiver(), "status": status, "create_time": wechatTime(r.at),
 		"funds_account": "AVAILABLE",
 		"amount": map[string]any{
 			"total": t.amount, "refund": r.amount, "payer_total": t.amount, "payer_refund": r.amount,

@@ -175,7 +175,7 @@ func (r *run) awaitPaidOrder(ctx context.Context, charge movement, timeout time.
 	return step
 }
 
-func (r *run) query(ctx context.Context, charge movement) psp.Result {
+func (r *run) query(ctx context.Context, charge movement) psp.ChargeResult {
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	return r.provider.Query(ctx, charge.trade())
@@ -190,13 +190,13 @@ func (r *run) queryPayment(ctx context.Context) Step {
 	})
 	switch mark := r.payment.Mark.ChargeID; {
 	case r.payment.Verdict != psp.Succeeded:
-		return failed("the provider does not report the payment", describeResult(r.payment, compareSettings))
+		return failed("the provider does not report the payment", describeResult(r.payment.Response, compareSettings))
 	case r.payment.Paid != trade.Money:
-		return failed(fmt.Sprintf("the provider reports %s instead of %s", r.payment.Paid, trade.Money), describeResult(r.payment, reportIt))
+		return failed(fmt.Sprintf("the provider reports %s instead of %s", r.payment.Paid, trade.Money), describeResult(r.payment.Response, reportIt))
 	case mark == "" && r.plan.MarkIsOptional:
 		return notChecked("it is paid, but queries omit our metadata: give each system on this account its own --number-prefix")
 	case mark != trade.Mark.ChargeID:
-		return failed("the provider does not return our metadata", describeResult(r.payment, reportIt))
+		return failed("the provider does not return our metadata", describeResult(r.payment.Response, reportIt))
 	}
 	return passed("the provider reports the payment with our metadata")
 }
@@ -222,10 +222,11 @@ func (r *run) closeUnpaidCharge(ctx context.Context) Step {
 	if !closed {
 		ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 		defer cancel()
-		return failed("the server did not close the charge", describeResult(r.provider.Close(ctx, charge.trade()), ""))
+		return failed("the server did not close the charge",
+			describeResult(r.provider.Close(ctx, charge.trade()).Response, ""))
 	}
 	if reported := r.query(ctx, charge); reported.Verdict != psp.Terminal {
-		return failed("the provider does not report the charge as closed", describeResult(reported, ""))
+		return failed("the provider does not report the charge as closed", describeResult(reported.Response, ""))
 	}
 	return passed("a second, unpaid charge was closed at the provider")
 }

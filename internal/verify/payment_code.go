@@ -40,7 +40,7 @@ func (r *run) reversePayment(ctx context.Context) Step {
 
 	status := r.provider.Charge(ctx, how)
 	if status.Verdict == psp.Terminal || status.Verdict == psp.Transient {
-		return failed("the second payment was not accepted", describeResult(status, r.plan.Advice[status.Code]))
+		return failed("the second payment was not accepted", describeResult(status.Response, r.plan.Advice[status.Code]))
 	}
 	earliest := time.Now().Add(r.plan.PaymentCode.ReversalWait)
 	_, _ = poll(ctx, providerInterval, min(r.PaymentTimeout, r.provider.Policy().CancelAfter), func() (bool, error) {
@@ -51,11 +51,12 @@ func (r *run) reversePayment(ctx context.Context) Step {
 	})
 	time.Sleep(time.Until(earliest))
 
-	var result psp.Result
+	var result psp.CloseResult
 	trade.Reverse = true
 	_, _ = poll(ctx, providerInterval, stepTimeout, func() (bool, error) {
 		result = r.provider.Close(ctx, trade)
-		return result.Verdict == psp.Terminal || result.Verdict == psp.Succeeded && result.ReversalRefused, nil
+		isKept := result.Verdict == psp.Succeeded && result.Reversal == psp.ReversalRefused
+		return result.Verdict == psp.Terminal || isKept, nil
 	})
 	switch {
 	case result.Reversed && status.Verdict == psp.Succeeded:
@@ -63,11 +64,11 @@ func (r *run) reversePayment(ctx context.Context) Step {
 	case result.Verdict == psp.Terminal:
 		return notChecked("nobody completed the second payment in time, so its reversal had nothing to return")
 	}
-	step := failed("the provider does not report the second payment as reversed", describeResult(result,
+	step := failed("the provider does not report the second payment as reversed", describeResult(result.Response,
 		"do not take payment codes with this account: a charge that its buyer abandons would keep blocking its order"))
 	if refund := r.provider.Refund(ctx, psp.RefundRequest{Trade: trade, RefundID: psp.NewProbeReference(), Money: how.Money}); refund.Verdict != psp.Succeeded &&
 		refund.Verdict != psp.Pending {
-		step.Problems = append(step.Problems, describeResult(refund, "look up "+how.Number+" in the provider's console, and refund it if it is paid"))
+		step.Problems = append(step.Problems, describeResult(refund.Response, "look up "+how.Number+" in the provider's console, and refund it if it is paid"))
 	}
 	return step
 }

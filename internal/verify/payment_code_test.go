@@ -23,13 +23,11 @@ type reversingAtOnce struct {
 	refuses bool
 }
 
-func (r reversingAtOnce) Close(ctx context.Context, trade psp.Trade) psp.Result {
+func (r reversingAtOnce) Close(ctx context.Context, trade psp.Trade) psp.CloseResult {
 	if !r.refuses {
 		return r.Verifiable.Close(ctx, trade)
 	}
-	status := r.Query(ctx, trade)
-	status.ReversalRefused = true
-	return status
+	return psp.CloseResult{ChargeResult: r.Query(ctx, trade), Reversal: psp.ReversalRefused}
 }
 
 func (r reversingAtOnce) PlanRoundTrip(ctx context.Context, method string) psp.RoundTrip {

@@ -128,7 +128,7 @@ func (r *run) testAssumption(ctx context.Context, assumption psp.Assumption) Ste
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
-	var seen psp.Result
+	var seen psp.Response
 	holds, _ := poll(ctx, providerInterval, r.provider.Policy().QueryLag, func() (holds bool, _ error) {
 		seen, holds = assumption.Test(ctx, r.provider, payment)
 		return holds, nil

@@ -128,7 +128,7 @@ func failedToSend(what string, err error) Step {
 }
 
 // describeResult turns an unexpected response from the provider into a Problem, with the given advice.
-func describeResult(result psp.Result, do string) Problem {
+func describeResult(result psp.Response, do string) Problem {
 	detail := "the outcome is " + result.Verdict.String() + " " + result.Message
 	if result.Err != nil {
 		detail += " " + result.Err.Error()

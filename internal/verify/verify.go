@@ -113,7 +113,7 @@ type run struct {
 	chargeResponse    response
 	charge            movement
 	// payment is the provider's own report of the charge.
-	payment psp.Result
+	payment psp.ChargeResult
 	// debitListFailure is set if the provider's list of direct debits could not be read, or lacked the test charge
 	// (see checkDebitList).
 	debitListFailure *Step

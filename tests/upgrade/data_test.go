@@ -116,7 +116,7 @@ var columnsSince32 = map[string]string{
 	"payments.movements WHERE unused AND number <> movement_id":            "movement_id, failure_kind",
 	"payments.orders WHERE refused_at IS NOT NULL AND status = 'closed'":   "order_id, refused_at",
 	"payments.orders WHERE refused_at IS NOT NULL AND status = 'refunded'": "order_id, refused_at",
-	"payments.refusals WHERE tries = 0 AND due_at IS NOT NULL":             "order_id, provider, due_at",
+	"payments.refusals WHERE tries = 0 AND order_id = 'refused-waiting'":   "order_id, due_at",
 	"payments.refusals WHERE tries = 1 AND due_at IS NOT NULL":             "order_id, refund_id, paused_until",
 	"payments.cases WHERE kind = 'refusal_blocked' AND charge_id <> ''":    "case_id, detail",
 	"payments.outbox WHERE kind = 'order_deliverable'":                     "order_id, reference",
@@ -132,15 +132,13 @@ var columnsSince36 = map[string]string{
 	"payments.movements WHERE paid_at IS NOT NULL":                          "movement_id, paid_at",
 	"payments.cases WHERE kind = 'order_held' AND resolved_at IS NULL":      "case_id, order_id, detail",
 	"payments.cases WHERE kind = 'order_held' AND resolved_at IS NOT NULL":  "case_id, order_id, detail, reason",
-	"payments.cases WHERE stops_delivery":                                   "case_id",
-	"payments.refusals WHERE owed":                                          "order_id, due_at",
 	"payments.orders WHERE uneventful AND NOT adopted":                      "order_id, lane",
 	"payments.orders WHERE NOT uneventful AND NOT adopted":                  "order_id, lane",
 }
 
 // columnsSinceRevision1 is like columnsSince18, for dumps of 0.10.0 or later.
 var columnsSinceRevision1 = map[string]string{
-	"payments.cases WHERE kind = 'refund_failed' AND order_id = 'refused-for-good'":      "case_id, detail",
+	"payments.cases WHERE kind = 'refund_failed' AND order_id = 'refused-for-good'":      "case_id, detail - 'provider'",
 	"payments.cases WHERE kind = 'paid_after_close' AND detail ->> 'cause' = 'refunded'": "case_id, detail",
 }
 
@@ -249,6 +247,9 @@ func readContents(t *testing.T, release Release, conn *pgx.Conn) []string {
 	}
 	for rows, columns := range listKeptColumns(release) {
 		sql += " UNION ALL SELECT (" + columns + ")::text FROM " + rows
+	}
+	if queryStrings(t, conn, "SELECT (to_regclass('payments.returns') IS NOT NULL)::text")[0] == "true" {
+		sql = strings.ReplaceAll(sql, "payments.refusals", "payments.returns")
 	}
 	return queryStrings(t, conn, sql)
 }

@@ -46,7 +46,7 @@ func TestStoredOrdersAreDeliverableWithoutANewEvent(t *testing.T) {
 				       OR d.undeliverable_reason = 'returned' AND (d.refunding > 0 OR d.disputed > 0))`),
 				"exactly the orders that can become deliverable again are marked")
 
-			_, err := conn.Exec(t.Context(), "SELECT payments.review_delivery(merchant, order_id) FROM payments.orders")
+			_, err := conn.Exec(t.Context(), "SELECT payments.settle_payments(merchant, order_id) FROM payments.orders")
 			require.NoError(t, err)
 			require.Empty(t, queryStrings(t, conn,
 				"SELECT order_id FROM payments.outbox WHERE kind = 'order_deliverable'"))

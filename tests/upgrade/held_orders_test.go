@@ -59,9 +59,8 @@ func TestUpgradeOpensTheCasesOfHeldOrders(t *testing.T) {
 	const (
 		reasons = `SELECT o.merchant || ' ' || o.order_id || ' ' || coalesce(d.undeliverable_reason, 'yes')
 			FROM payments.orders AS o, payments.get_order(o.merchant, o.order_id) AS d`
-		work = `SELECT (order_id, kind, reference, occurrence)::text FROM payments.outbox WHERE kind <> 'case_opened'
-			UNION ALL SELECT (movement_id, status)::text FROM payments.movements
-			UNION ALL SELECT (order_id, tries, due_at)::text FROM payments.refusals`
+		work = `SELECT (order_id, kind, reference, occurrence)::text FROM payments.outbox
+			UNION ALL SELECT (movement_id, status)::text FROM payments.movements`
 	)
 	wantReasons, wantWork := read(reasons), read(work)
 	wantReasons[slices.Index(wantReasons, "held h-tenth yes")] = "held h-tenth returned"
@@ -75,17 +74,9 @@ func TestUpgradeOpensTheCasesOfHeldOrders(t *testing.T) {
 		require.ElementsMatch(t, []string{"h-closed refund_failed", "h-tenth returned", "h-unconfirmed unconfirmed"},
 			read(`SELECT order_id || ' ' || (detail ->> 'cause') FROM payments.cases
 				WHERE merchant = 'held' AND kind = 'order_held' AND resolved_at IS NULL`))
-		require.Empty(t, read(`SELECT o.order_id FROM payments.orders AS o, payments.decide_next_step(o) AS n
-			WHERE n.step = 'held'`))
-		require.Equal(t, []string{"h-refused"},
-			read("SELECT order_id FROM payments.refusals WHERE merchant = 'held' AND owed IS NOT FALSE"))
-		require.Empty(t, read(`SELECT order_id FROM payments.cases
-			WHERE kind = 'refund_failed' AND stops_delivery IS NULL`))
+		require.ElementsMatch(t, []string{"h-open", "h-refused"},
+			read("SELECT order_id FROM payments.returns WHERE merchant = 'held' AND owed > 0"))
 	}
-
-	// This is the state between the upgrade's commit and its review of the orders.
-	pgtest.RunScript(t, db.Conn(t), "UPDATE payments.cases SET stops_delivery = NULL")
-	require.ElementsMatch(t, wantReasons, read(reasons))
 	runCommand(t, db, program, "orders", "deliver", "h-closed", "--reason", "a mistake", "--actor", "Ann", "--yes")
 	require.Contains(t, read(reasons), "held h-closed yes")
 }
@@ -93,20 +84,17 @@ func TestUpgradeOpensTheCasesOfHeldOrders(t *testing.T) {
 // In a large table, a migration must leave its index to a concurrent build, which gives the same index.
 func TestLargeTablesAreIndexedAfterTheUpgrade(t *testing.T) {
 	t.Parallel()
-	const indexes = `('payments.outbox_undelivered', 'payments.refusals_owed', 'payments.movements_listed',
-		'payments.movements_listed_back', 'payments.orders_lanes', 'payments.cases_kind', 'payments.cases_opened',
-		'payments.movements_automatic_due')`
+	const indexes = `('payments.outbox_undelivered', 'payments.movements_listed',
+		'payments.movements_listed_back', 'payments.orders_lanes', 'payments.cases_kind', 'payments.cases_opened')`
 	const describe = `SELECT pg_get_indexdef(x.indexrelid) || x.indisvalid FROM pg_index AS x
 		WHERE x.indexrelid::regclass::text IN ` + indexes + ` ORDER BY 1`
 	want := queryStrings(t, pgtest.New(t).Conn(t), describe)
-	require.Len(t, want, 8)
+	require.Len(t, want, 6)
 
 	conn := pgtest.Empty(t).Conn(t)
 	require.NoError(t, findLastReleaseWithoutHolds().Restore(t.Context(), conn))
 	pgtest.RunScript(t, conn, `
 		SET session_replication_role = replica;
-		INSERT INTO payments.refusals (merchant, order_id, provider)
-		SELECT 'shop', 'many-' || n, 'stripe' FROM generate_series(1, 1001) AS n;
 		INSERT INTO payments.outbox (merchant, order_id, kind, created_at, due_at)
 		SELECT 'shop', 'many-' || n, 'order_closed', now(), now() FROM generate_series(1, 1001) AS n;
 		INSERT INTO payments.movements SELECT r.*

@@ -158,17 +158,17 @@ func TestServersTakePaymentsWhileTheirBuildWaits(t *testing.T) {
 		s.poll(chargeCall(name, "stripe"), http.StatusCreated, `"succeeded"`)
 		return server
 	}
-	const areReviewed = "SELECT bool_and(owed IS NOT NULL)::text FROM payments.refusals"
+	const areReviewed = "SELECT bool_and(excess IS NOT NULL)::text FROM payments.returns"
 
 	first := serve("first")
 	require.Equal(t, "true", read(areReviewed)())
 
 	// The second server's review fails at first. Its retry must not wait for the index build.
-	pgtest.RunScript(t, conn, `UPDATE payments.refusals SET owed = NULL WHERE order_id = 'refused-blocked';
-		ALTER TABLE payments.refusals ADD CONSTRAINT planted CHECK (owed IS NULL OR order_id <> 'refused-blocked')`)
+	pgtest.RunScript(t, conn, `UPDATE payments.returns SET excess = NULL WHERE order_id = 'refused-blocked';
+		ALTER TABLE payments.returns ADD CONSTRAINT planted CHECK (excess IS NULL OR order_id <> 'refused-blocked')`)
 	second := serve("second")
 	require.Contains(t, second.ReadLog(), "a step of the upgrade failed, and will be retried")
-	pgtest.RunScript(t, conn, "ALTER TABLE payments.refusals DROP CONSTRAINT planted")
+	pgtest.RunScript(t, conn, "ALTER TABLE payments.returns DROP CONSTRAINT planted")
 	awaitText(t, read(areReviewed), "true")
 
 	require.NoError(t, first.Stop(), "a waiting build does not delay the shutdown")

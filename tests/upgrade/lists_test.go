@@ -25,15 +25,8 @@ func TestFilteredListsOfAnUpgradedShop(t *testing.T) {
 		t.Logf("%d orders were migrated in %s", orders, time.Since(began))
 		for _, filter := range filters {
 			list := "SELECT order_id FROM payments.list_orders('shop', " + filter + ")"
-			require.NotEmpty(t, queryStrings(t, conn, list)) // A connection's first call also plans its queries.
-			var plans []struct {
-				Plan struct {
-					Hit  int `json:"Shared Hit Blocks"`
-					Read int `json:"Shared Read Blocks"`
-				}
-			}
-			require.NoError(t, conn.QueryRow(t.Context(), "EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) "+list).Scan(&plans))
-			buffers = append(buffers, plans[0].Plan.Hit+plans[0].Plan.Read)
+			require.NotEmpty(t, queryStrings(t, conn, list))
+			buffers = append(buffers, countBuffers(t, conn, list))
 		}
 		return buffers
 	}

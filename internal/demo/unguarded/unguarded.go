@@ -153,13 +153,13 @@ func (h *handler) prepare(c charge, orderID string) (psp.Provider, psp.ChargeReq
 }
 
 // charge calls the provider. A client that disconnects does not cancel the call.
-func (h *handler) charge(ctx context.Context, provider psp.Provider, request psp.ChargeRequest) psp.Result {
+func (h *handler) charge(ctx context.Context, provider psp.Provider, request psp.ChargeRequest) psp.ChargeResult {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadline)
 	defer cancel()
 	return provider.Charge(ctx, request)
 }
 
-func (h *handler) record(ctx context.Context, orderID string, result psp.Result) error {
+func (h *handler) record(ctx context.Context, orderID string, result psp.ChargeResult) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTime)
 	defer cancel()
 	if _, err := h.pool.Exec(ctx, updateOrderSQL, orderID, result.Verdict.String(), result.TradeNo); err != nil {
@@ -170,7 +170,7 @@ func (h *handler) record(ctx context.Context, orderID string, result psp.Result)
 
 // answer returns the status and body of the HTTP response for a provider's
 // result.
-func answer(c charge, orderID string, result psp.Result) (int, []byte, error) {
+func answer(c charge, orderID string, result psp.ChargeResult) (int, []byte, error) {
 	status := http.StatusBadGateway
 	switch result.Verdict {
 	case psp.Succeeded, psp.Pending:

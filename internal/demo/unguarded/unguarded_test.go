@@ -35,16 +35,16 @@ type provider struct {
 func (p *provider) Name() string                     { return "alipay" }
 func (p *provider) Validate(psp.ChargeRequest) error { return nil }
 
-func (p *provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	require.NoError(p.t, ctx.Err())
 	require.Equal(p.t, "processing", p.status(ctx, request.Number))
 	p.charged = append(p.charged, request)
-	return psp.Result{Verdict: p.verdict, TradeNo: "trade-1"}
+	return psp.Response{Verdict: p.verdict, TradeNo: "trade-1"}.ForCharge()
 }
 
-func (p *provider) Query(_ context.Context, trade psp.Trade) psp.Result {
+func (p *provider) Query(_ context.Context, trade psp.Trade) psp.ChargeResult {
 	p.asked = append(p.asked, trade)
-	return psp.Result{Verdict: psp.Succeeded, TradeNo: "trade-1"}
+	return psp.Response{Verdict: psp.Succeeded, TradeNo: "trade-1"}.ForCharge()
 }
 
 func (p *provider) status(ctx context.Context, orderID string) (status string) {

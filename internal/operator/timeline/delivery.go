@@ -9,7 +9,7 @@ var (
 	isDeliverable    = i18n.Text{"Deliverable.", "可以发货。"}
 	isNotDeliverable = i18n.Text{"Not deliverable[: {reason}].", "不可发货[：{reason}]。"}
 
-	// undeliverableReasons explains the reasons of payments.decide_delivery.
+	// undeliverableReasons explains the reasons of payments.describe_payment.
 	undeliverableReasons = map[string]i18n.Text{
 		"refused":              {"the shop has refused the order", "商家已拒绝该订单"},
 		"unpaid":               {"the order is not paid", "订单尚未支付"},
@@ -17,7 +17,7 @@ var (
 		"returned":             {"all or nearly all of the money is back or on its way", "款项已全部或几乎全部退回，或正在退回"},
 		"oversold":             {"the goods were sold out, and that case is open", "商品已售罄，相关事项尚未关闭"},
 		"payment_reversed":     {"a statement reverses the payment, and that case is open", "账单冲正了该笔付款，相关事项尚未关闭"},
-		"refunded_at_provider": {"the provider reports a refund, and that case is open", "支付渠道显示已退款，相关事项尚未关闭"},
+		"refunded_at_provider": {"the provider reports that money has gone back", "支付渠道显示已有款项退回"},
 		"refund_failed":        {"the buyer was promised the whole payment back", "已向买家承诺全额退款"},
 		"unconfirmed":          {"the payment had been refunded before it was reported", "该笔付款在得知之前已被退款"},
 	}
@@ -47,12 +47,12 @@ var (
 			"请等待退款结果，不要通过其他方式向买家退款。",
 		},
 		"kept": {
-			"The order is not deliverable, and whatever is left of its payment is not refunded. {actor} decided that.",
-			"该订单不可发货，如有剩余款项也不退回。这是{actor}的决定。",
+			"The order is not deliverable, and whatever is left of its payment is written off. {actor} decided that.",
+			"该订单不可发货，剩余款项已核销。这是{actor}的决定。",
 		},
-		"held": {
-			"The order is neither deliverable nor refunded, and has no case yet. Run “payonce migrate” to open it.",
-			"该订单不可发货，也未退款，且尚无待处理事项。请运行“payonce migrate”生成该事项。",
+		"retry": {
+			"A refund could not be sent. Send it again: a case opens if nobody does within five minutes.",
+			"有一笔退款未能发出，请重新发起。如五分钟内无人重试，会生成待处理事项。",
 		},
 	}
 	doReview = i18n.Text{"Follow the advice of the open case.", "请按待处理事项的处理办法操作。"}

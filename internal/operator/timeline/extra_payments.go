@@ -2,7 +2,6 @@ package timeline
 
 import (
 	"github.com/payonce/payonce/internal/i18n"
-	"github.com/payonce/payonce/internal/operator"
 )
 
 // These texts are about extra payments: those that their order could not take, because it was paid, closed or refused.
@@ -23,7 +22,8 @@ var (
 		" A payment of {amount} with {provider} came too late, and is being refunded.",
 		"买家通过{provider}支付的{amount}到账过晚，正在退回。",
 	}
-	isOwed = i18n.Text{" The buyer is owed {amount}.", "应退给买家{amount}。"}
+	isOwed       = i18n.Text{" The buyer is owed {amount}.", "应退给买家{amount}。"}
+	isWrittenOff = i18n.Text{" {amount} is written off.", "已核销{amount}。"}
 
 	// This does not quote casetext.ExplainRefundFailure, which can say to refund again.
 	doAwaitRefund = i18n.Text{
@@ -33,72 +33,63 @@ var (
 		"应退给买家{amount}，支付渠道尚未受理该退款。如长时间未受理，请检查渠道账户余额。" +
 			"请勿通过其他方式退款，也不要为此退回订单本身的付款：系统会持续重试，如无法完成，会生成待处理事项。",
 	}
-	doReturnExtra = i18n.Text{"The buyer is owed {amount} of an extra payment.", "多余的付款中有{amount}应退给买家。"}
 )
 
-// addExtraPayments adds to a summary the extra payments that have not gone back, and what is owed of them. An
-// unpaid order's summary also has those that have gone back.
+// addExtraPayments adds to a summary the extra payments that have not gone back. An unpaid order's summary also has
+// those that have.
 func (t describer) addExtraPayments(summary Line) Line {
-	owed := t.order.SumAwaitedRefunds() + t.order.SumOwedByCases()
 	// "Not paid" would hide that the buyer's money is here.
-	replaces := owed > 0 && t.order.PaidChargeID == nil
+	replaces := t.order.SumOwed() > 0 && t.order.PaidChargeID == nil
 	var returned string
-	for _, charge := range t.order.Charges {
-		if charge.Status != "succeeded" || charge.ChargeID == orEmpty(t.order.PaidChargeID) {
-			continue
+	for _, account := range t.order.Payments {
+		charge, _ := t.movement(account.ChargeID)
+		switch {
+		case account.ChargeID == orEmpty(t.order.PaidChargeID):
+		case account.Returned >= account.Paid:
+			returned += t.Format(paidLateAndRefunded, t.facts(charge))
+		case account.Returned+account.Underway-account.Awaited >= account.Paid:
+			returned += t.Format(paidLateAndRefunding, t.facts(charge))
+		case replaces:
+			summary.Text, summary.Mood, replaces = t.Format(paidInVain, t.facts(charge)), Bad, false
+		default:
+			summary.Text, summary.Mood = summary.Text+t.Format(paidAgain, t.facts(charge)), Bad
 		}
-		if t.sumAccepted(charge.ChargeID) >= charge.Amount {
-			returned += t.describeReturned(charge)
-			continue
-		}
-		if replaces {
-			summary.Text, replaces = t.Format(paidInVain, t.facts(charge)), false
-		} else {
-			summary.Text += t.Format(paidAgain, t.facts(charge))
-		}
-		summary.Mood = Bad
 	}
 	if t.order.PaidChargeID == nil {
 		summary.Text += returned
 	}
-	if owed > 0 {
-		summary.Text += t.formatAmount(isOwed, owed)
+	return summary
+}
+
+// addDebts adds to a summary what the order's payments owe, and what staff have written off.
+func (t describer) addDebts(summary Line) Line {
+	var writtenOff int64
+	for _, account := range t.order.Payments {
+		writtenOff += account.WrittenOff
+	}
+	if owed := t.order.SumOwed(); owed > 0 {
+		summary.Text, summary.Mood = summary.Text+t.formatAmount(isOwed, owed), Bad
+	}
+	if writtenOff > 0 {
+		summary.Text += t.formatAmount(isWrittenOff, writtenOff)
 	}
 	return summary
 }
 
-func (t describer) describeReturned(charge operator.Movement) string {
-	if back, _ := t.refunded(charge.ChargeID); back < charge.Amount {
-		return t.Format(paidLateAndRefunding, t.facts(charge))
-	}
-	return t.Format(paidLateAndRefunded, t.facts(charge))
-}
-
-// sumAccepted adds up a charge's refunds that have not failed, except for one that awaits its provider's acceptance.
-func (t describer) sumAccepted(chargeID string) (sum int64) {
-	for _, refund := range t.order.Refunds {
-		if refund.ChargeID == chargeID && refund.Status != "failed" && !refund.AwaitsAcceptance() {
-			sum += refund.Amount
-		}
-	}
-	return sum
-}
-
-// formatNext formats the next step, after what is owed of extra payments.
+// formatNext formats the next step of the order's own payment, after the refunds of extra payments that payonce keeps
+// sending.
 func (t describer) formatNext(todo i18n.Text, facts i18n.Facts) string {
-	text := t.Format(todo, facts)
-	space := i18n.Text{" ", ""}[t.Language]
-	if owed := t.order.SumOwedByCases(); owed > 0 {
-		text = t.formatAmount(doReturnExtra, owed) + space + text
+	var awaited int64
+	for _, account := range t.order.Payments {
+		awaited += min(account.Awaited, account.Owed)
 	}
-	switch awaited := t.order.SumAwaitedRefunds(); {
+	switch {
 	case awaited == 0:
-		return text
+		return t.Format(todo, facts)
 	case todo == doNothing || todo == doOrder:
 		return t.formatAmount(doAwaitRefund, awaited)
-	default:
-		return t.formatAmount(doAwaitRefund, awaited) + space + text
 	}
+	return t.formatAmount(doAwaitRefund, awaited) + i18n.Text{" ", ""}[t.Language] + t.Format(todo, facts)
 }
 
 func (t describer) formatAmount(text i18n.Text, amount int64) string {

@@ -81,8 +81,17 @@ var events = map[string]eventText{
 	"operator_release":           {i18n.Text{"{actor} recorded that no money had moved[: {reason}].", "{actor}确认未发生资金变动[：{reason}]。"}, Calm},
 	"operator_resend":            {i18n.Text{"{actor} resent a webhook to the shop.", "{actor}重新发送了商户 Webhook。"}, Calm},
 	"operator_resolve":           {i18n.Text{"{actor} recorded the outcome[: {reason}].", "{actor}手动登记了结果[：{reason}]。"}, Calm},
-	"operator_resolve_case":      {i18n.Text{"{actor} closed the case “{title}”[: {reason}].", "{actor}处理了事项“{title}”[：{reason}]。"}, Good},
+	"operator_resolve_case": {i18n.Text{
+		"{actor} closed the case “{title}”[, and wrote off {written_off}][: {reason}].",
+		"{actor}处理了事项“{title}”[，核销{written_off}][：{reason}]。",
+	}, Good},
 
+	"refund_redirected": {
+		i18n.Text{"The refund of {amount} went to your own account instead.", "退款{amount}已改退至您自己的账户。"}, Bad,
+	},
+	"operator_reopen_case": {
+		i18n.Text{"{actor} undid the write-off of {amount}: {reason}.", "{actor}撤销了{amount}的核销：{reason}。"}, Calm,
+	},
 	"operator_deliver_order": {
 		i18n.Text{"{actor} released the order for delivery: {reason}.", "{actor}放行了订单：{reason}。"}, Good,
 	},
@@ -182,8 +191,10 @@ func (t describer) factsOf(event operator.Event) i18n.Facts {
 	}
 	movement, _ := t.movement(event.Subject)
 	facts := t.facts(movement)
-	if amount, ok := event.Detail["amount"].(float64); ok {
-		facts["amount"] = t.Money(int64(amount), t.order.Currency)
+	for _, name := range []string{"amount", "written_off"} {
+		if amount, ok := event.Detail[name].(float64); ok {
+			facts[name] = t.Money(int64(amount), t.order.Currency)
+		}
 	}
 	if movement.ID() == "" {
 		facts["provider"] = casetext.ProviderName(t.Locale, text("provider"))

@@ -8,7 +8,6 @@ import (
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 // Mood selects the color in which a summary or timeline entry is shown.
@@ -92,23 +91,12 @@ var (
 		"Do not charge the saved card again. Ask the buyer to pay this order in your shop.",
 		"请勿再对已保存的银行卡扣款，请买家到店铺中支付本订单。",
 	}
-	doRepay = i18n.Text{
-		"The provider cannot make the last refund. If the buyer is still owed it, repay in another way, such as by bank transfer, and record that on this order.",
-		"支付渠道无法完成最近一笔退款。如仍应退给买家，请改用银行转账等方式，并在本订单中登记线下退款。",
-	}
 	doWaitForClose = i18n.Text{
 		"Wait until the order has closed before you make a new one: a payment from before the cancel can still pay it.",
 		"请等订单关闭后再重新下单：取消之前的付款仍可能使其变为已支付。",
 	}
 	doOrder = i18n.Text{"If the buyer still wants it, a new order is needed.", "如买家仍需购买，请重新下单。"}
 )
-
-// MayBeRepaid warns against a repayment after a refund whose remedy is psp.FindEarlierRefund.
-var MayBeRepaid = i18n.Text{
-	"The provider rejected the last refund, and the money may have gone back already, by another refund or a " +
-		"dispute. Check the provider's dashboard, and do not repay the buyer in another way.",
-	"支付渠道拒绝了最近一笔退款，这笔款项可能已通过另一笔退款或拒付退回。请在支付渠道的商户后台核实，不要通过其他方式向买家退款。",
-}
 
 // describer describes one order in one locale.
 type describer struct {
@@ -134,7 +122,7 @@ func Summarize(v i18n.Locale, order operator.Order) Line {
 			summary.Text += t.Format(comesBack, i18n.Facts{"amount": t.Money(underway, order.Currency)})
 		}
 	}
-	summary = t.addExtraPayments(summary)
+	summary = t.addDebts(t.addExtraPayments(summary))
 	if text, amount := t.disputed(); amount > 0 {
 		summary.Text += t.Format(text, i18n.Facts{"amount": t.Money(amount, order.Currency)})
 		summary.Mood = Bad
@@ -154,10 +142,6 @@ func Next(v i18n.Locale, order operator.Order) string {
 		_, todo = describer{v, order}.unpaid()
 	case order.RefundDueAt != nil:
 		facts["moment"] = v.Moment(*order.RefundDueAt)
-	case order.NextStep == "none" && order.DecideRefundRemedy() == psp.RepayOtherwise:
-		todo = doRepay
-	case order.NextStep == "none" && order.DecideRefundRemedy() == psp.FindEarlierRefund:
-		todo = MayBeRepaid
 	}
 	return describer{v, order}.formatNext(todo, facts)
 }
@@ -247,7 +231,7 @@ func (t describer) facts(m operator.Movement) i18n.Facts {
 func (t describer) refunded(chargeID string) (back, underway int64) {
 	for _, refund := range t.order.Refunds {
 		switch {
-		case refund.ChargeID != chargeID || refund.Status == "failed":
+		case refund.ChargeID != chargeID || refund.Status == "failed" || refund.Destination == "merchant":
 		case refund.Status == "succeeded":
 			back += refund.Amount
 		default:

@@ -45,12 +45,13 @@ func TestSummarize(t *testing.T) {
 		"Paid ¥12.34 with Alipay on 20 December. The buyer disputes it, and the bank took ¥12.34 back.": paid +
 			`,"disputes":[{"status":"pending","amount":1234},{"status":"failed","amount":900}]}`,
 		"Paid ¥12.34 with Alipay on 20 December. The buyer also paid ¥12.34 with WeChat Pay, which this order did not need.": strings.Replace(paid,
-			`[`, `[{"charge_id":"c2","provider":"wechat","status":"succeeded","amount":1234},`, 1) + `}`,
+			`[`, `[{"charge_id":"c2","provider":"wechat","status":"succeeded","amount":1234},`, 1) +
+			`,"payments":[{"charge_id":"c2","paid":1234}]}`,
 		"Not paid. The order closed on 19 December.": `{"status":"closed","amount":1234}`,
 		"Not paid. The order closed on 19 December. A payment of ¥12.34 with Alipay came too late, and was refunded.": `{
 			"status":"closed","amount":1234,
 			"charges":[{"charge_id":"c1","provider":"alipay","status":"succeeded","amount":1234}],
-			"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":1234}]}`,
+			"payments":[{"charge_id":"c1","paid":1234,"returned":1234}]}`,
 		"Not paid yet: the buyer still has to pay ¥12.34 with WeChat Pay.": `{"status":"processing","amount":1234,"charges":[
 			{"charge_id":"c1","provider":"wechat","status":"pending","amount":1234},{"charge_id":"c2","provider":"alipay","status":"failed","amount":1234}]}`,
 		"Not known yet: the payment of ¥12.34 with Stripe is under way.": `{"status":"processing","amount":1234,"charges":[
@@ -166,24 +167,4 @@ func TestTwoEqualPaymentsAreTwoLines(t *testing.T) {
 	lines := timeline.Lines(i18n.Locale{}, order)
 	require.Len(t, lines, 2)
 	require.Equal(t, "The buyer paid ¥12.34 with Alipay.", lines[1].Text)
-}
-
-func TestNextStepAfterARejectedRefund(t *testing.T) {
-	t.Parallel()
-	const repay, doNotRepay = "repay in another way, such as by bank transfer", "do not repay the buyer in another way"
-	for _, test := range []struct{ provider, code, want string }{
-		{"alipay", "ACQ.TRADE_HAS_CLOSE", doNotRepay},
-		{"alipay", "ACQ.REFUND_FEE_ERROR", doNotRepay},
-		{"stripe", "charge_already_refunded", doNotRepay},
-		{"stripe", "charge_disputed", doNotRepay},
-		{"2c2p", "49", doNotRepay},
-		{"wechat", "TRADE_OVERDUE", repay},
-		{"wechat", "USER_ACCOUNT_ABNORMAL", repay},
-		{"wechat", "NOT_ENOUGH", "Nothing has to be done."},
-	} {
-		order := read(t, `{"status":"paid","amount":1234,"refundable":1234,"paid_charge_id":"c1","next_step":"none",
-			"refunds":[{"refund_id":"r1","charge_id":"c1","status":"failed","amount":1234,
-			"provider":"`+test.provider+`","failure_code":"`+test.code+`"}]}`)
-		require.Contains(t, timeline.Next(english, order), test.want, test.code)
-	}
 }

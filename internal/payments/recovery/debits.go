@@ -45,7 +45,7 @@ func (r *Recovery) stopLostDebits(ctx context.Context, window lossWindow, list e
 			})
 		}
 	}
-	results, err := psp.LookUpEach(ctx, lost, func(m payments.Movement) (result psp.Result, err error) {
+	results, err := psp.LookUpEach(ctx, lost, func(m payments.Movement) (result psp.ChargeResult, err error) {
 		err = psp.RetryListCall(ctx, func() (err error) {
 			ctx, cancel := context.WithTimeout(ctx, minSweepTime)
 			defer cancel()

@@ -266,7 +266,10 @@ func (r *Recovery) applyListed(ctx context.Context, list eventList, n psp.Notifi
 	}
 	_, err := r.service.AdoptPayment(ctx,
 		payments.Movement{Kind: payments.Charge, Provider: list.provider, Account: list.account, Number: n.Number, Money: n.Money},
-		psp.Result{Verdict: psp.Succeeded, TradeNo: n.TradeNo, Paid: n.Money, PaidAt: n.PaidAt, Code: n.Code})
+		psp.ChargeResult{
+			Response: psp.Response{Verdict: psp.Succeeded, TradeNo: n.TradeNo, Code: n.Code},
+			Paid:     n.Money, PaidAt: n.PaidAt,
+		})
 	return err
 }
 

@@ -42,7 +42,7 @@ type FoundPayment struct {
 	Verified bool
 
 	charge payments.Movement
-	report psp.Result
+	report psp.ChargeResult
 }
 
 // lookupCause says who needs a look-up.

@@ -62,7 +62,7 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 		if list, _ := r.findEventList(line.Account, line.Provider); list.required && line.TradeNo == "" {
 			return true, nil // only a search of the whole account could find it
 		}
-		found := r.service.QueryStatus(ctx, named)
+		found := r.service.QueryCharge(ctx, named)
 		if found.Verdict != psp.Succeeded {
 			return found.Verdict == psp.Pending || found.Verdict == psp.Terminal || found.Verdict == psp.NotFound, nil
 		}
@@ -83,7 +83,7 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 		return true, nil
 	}
 
-	found := r.service.QueryStatus(ctx, payments.Movement{
+	found := r.service.QueryRefund(ctx, payments.Movement{
 		ID: line.RefundNumber, Kind: payments.Refund, OrderID: charge.OrderID, Provider: line.Provider, Number: line.RefundNumber,
 		Money: money.Money{Amount: line.RefundAmount, Currency: charge.Money.Currency}, Account: line.Account, Parent: &charge,
 	})

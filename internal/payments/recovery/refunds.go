@@ -52,9 +52,17 @@ func (o *orderSearch) listRefunds(ctx context.Context, charge payments.Movement)
 func (o *orderSearch) searchRetries(ctx context.Context, charge payments.Movement, refund retriableRefund) bool {
 	m := refund.Row.Movement()
 	m.Parent = &charge
-	refunds, responded := payments.SearchAttempts(ctx, m, refund.Retries, o.queryStatus)
+	refunds, responded := payments.SearchAttempts(ctx, m, refund.Retries, o.queryRefund)
 	o.noteRefunds(charge, refunds...)
 	return responded
+}
+
+func (o *orderSearch) queryRefund(ctx context.Context, m payments.Movement) (found psp.RefundResult) {
+	o.ask(ctx, m, func() psp.Response {
+		found = o.service.QueryRefund(ctx, m)
+		return found.Response
+	})
+	return found
 }
 
 func (o *orderSearch) noteRefunds(charge payments.Movement, refunds ...psp.Notification) {

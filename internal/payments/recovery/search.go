@@ -304,19 +304,18 @@ func (o *orderSearch) noteFailure(provider, reason string) {
 	o.failure = provider + ": " + reason
 }
 
-// queryStatus asks about a charge or refund within the provider's rate limit, and reports whether it got a result.
-func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp.Result, bool) {
+// ask makes a status query about m within the provider's rate limit. It skips the query if no time is left.
+func (o *orderSearch) ask(ctx context.Context, m payments.Movement, query func() psp.Response) {
 	if !o.awaitTurn(ctx, m) {
-		return psp.Result{}, false
+		return
 	}
 	began := time.Now()
-	found := o.service.QueryStatus(ctx, m)
+	found := query()
 	responded := found.Verdict.IsConclusive()
 	o.pacerOf(m.Account, m.Provider).observe(ctx, began, responded)
 	if !responded {
 		o.noteFailure(m.Provider, cmp.Or(strings.TrimSpace(found.Code+" "+found.Message), fmt.Sprint(found.Err)))
 	}
-	return found, responded
 }
 
 // query asks the provider about the reference of m, and adds any payment that it finds to o.Payments. It returns
@@ -325,8 +324,12 @@ func (o *orderSearch) queryStatus(ctx context.Context, m payments.Movement) (psp
 // Set derived if the reference comes from payments.DeriveReference. Only this installation produces such a reference,
 // so a payment under it counts as ours even without a mark.
 func (o *orderSearch) query(ctx context.Context, m payments.Movement, derived bool) psp.Verdict {
-	found, responded := o.queryStatus(ctx, m)
-	if !responded {
+	var found psp.ChargeResult
+	o.ask(ctx, m, func() psp.Response {
+		found = o.service.QueryCharge(ctx, m)
+		return found.Response
+	})
+	if !found.Verdict.IsConclusive() {
 		return psp.InDoubt
 	}
 	if found.Prompting && derived { // A lost debit of this order can still be paid, so no other may begin.

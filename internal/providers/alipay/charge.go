@@ -13,13 +13,13 @@ import (
 )
 
 // Charge implements psp.Provider. It returns Succeeded only if it debited a payment code (methodPay), or if the order
-// was already paid. The caller must compare Result.Paid with the order's amount.
-func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (result psp.Result) {
+// was already paid. The caller must compare Paid with the order's amount.
+func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (result psp.ChargeResult) {
 	ctx, call := watchCall(ctx)
-	defer call.annotate(&result)
+	defer call.annotate(&result.Response)
 	yuan, err := request.Money.Decimal()
 	if err != nil {
-		return psp.Result{Verdict: psp.Transient, Err: err}
+		return psp.Response{Verdict: psp.Transient, Err: err}.ForCharge()
 	}
 	trade := sdk.Trade{
 		OutTradeNo: request.Number, PassbackParams: request.Mark.String(), TotalAmount: yuan, Subject: subjectOf(request), SellerId: p.config.SellerID,
@@ -54,7 +54,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 // queryAfterRejection queries the trade after Alipay has rejected a charge with an error such as "already paid" or
 // "payment code used up". Such an error may mean that an earlier try succeeded. If the query finds a payment, the
 // result's Mark tells the caller whether that payment is ours.
-func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
+func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRequest, rejection psp.ChargeResult) psp.ChargeResult {
 	status := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if status.Verdict == psp.NotFound {
 		return rejection
@@ -68,7 +68,7 @@ func (p *Provider) queryAfterRejection(ctx context.Context, request psp.ChargeRe
 // examineTakenReference queries the existing trade when Alipay rejects a charge because its reference is taken. The
 // query is needed even if the rejection says "closed", because Alipay also closes a trade that was paid and refunded.
 // If the trade is unpaid and belongs to another charge, the result says that our charge needs a new reference.
-func (p *Provider) examineTakenReference(ctx context.Context, request psp.ChargeRequest, rejection psp.Result) psp.Result {
+func (p *Provider) examineTakenReference(ctx context.Context, request psp.ChargeRequest, rejection psp.ChargeResult) psp.ChargeResult {
 	status := p.queryAfterRejection(ctx, request, rejection)
 	switch {
 	case status.Verdict == psp.Succeeded && status.Paid != request.Money:
@@ -98,7 +98,7 @@ type createParams struct {
 	OpBuyerOpenID string `json:"op_buyer_open_id"`
 }
 
-func (p *Provider) create(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {
+func (p *Provider) create(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.ChargeResult {
 	if request.Fields[fieldApp] != "" {
 		// A mini program needs JSAPI_PAY, because Alipay's default product does not cover it
 		// (opendocs.alipay.com/open/00f7nr).
@@ -112,10 +112,10 @@ func (p *Provider) create(ctx context.Context, trade sdk.Trade, request psp.Char
 	if result, failed := failure(charging, err, response, func() sdk.Error { return response.Error }); failed {
 		return result
 	}
-	return psp.Result{Verdict: psp.Pending, TradeNo: response.TradeNo, Code: string(response.Code)}
+	return psp.Response{Verdict: psp.Pending, TradeNo: response.TradeNo, Code: string(response.Code)}.ForCharge()
 }
 
-func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {
+func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.ChargeResult {
 	response, err := send[sdk.TradePayRsp](ctx, p, sdk.TradePay{
 		Trade: trade, Scene: "bar_code", AuthCode: request.Fields[fieldCode], BuyerId: request.Fields[fieldBuyer],
 		OperatorId: request.Fields["operator_id"], TerminalId: request.Fields["terminal_id"],
@@ -123,7 +123,9 @@ func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeR
 	if result, failed := failure(charging, err, response, func() sdk.Error { return response.Error }); failed {
 		return result
 	}
-	result := psp.Result{Verdict: psp.Pending, TradeNo: response.TradeNo, Code: string(response.Code)}
+	result := psp.Response{
+		Verdict: psp.Pending, TradeNo: response.TradeNo, Code: string(response.Code),
+	}.ForCharge()
 	if response.Code != sdk.CodeSuccess {
 		return result
 	}
@@ -140,7 +142,7 @@ func (p *Provider) pay(ctx context.Context, trade sdk.Trade, request psp.ChargeR
 // Alipay's default (opendocs.alipay.com/open/05osv9).
 var qrProducts = []string{"QR_CODE_OFFLINE", "FACE_TO_FACE_PAYMENT"}
 
-func (p *Provider) precreate(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.Result {
+func (p *Provider) precreate(ctx context.Context, trade sdk.Trade, request psp.ChargeRequest) psp.ChargeResult {
 	trade.ProductCode = cmp.Or(trade.ProductCode, p.config.QRProductCode)
 	response, err := send[sdk.TradePreCreateRsp](ctx, p, sdk.TradePreCreate{
 		Trade: trade, OperatorId: request.Fields["operator_id"], TerminalId: request.Fields["terminal_id"],
@@ -148,24 +150,28 @@ func (p *Provider) precreate(ctx context.Context, trade sdk.Trade, request psp.C
 	result, failed := failure(charging, err, response, func() sdk.Error { return response.Error })
 	switch {
 	case !failed && response.QRCode == "":
-		return psp.Result{Err: errors.New("alipay: the response has no code to scan")}
+		return psp.Response{Err: errors.New("alipay: the response has no code to scan")}.ForCharge()
 	case !failed:
-		return psp.Result{Verdict: psp.Pending, Code: string(response.Code), Next: map[string]string{"code_url": response.QRCode}}
+		return psp.ChargeResult{
+			Response: psp.Response{Verdict: psp.Pending, Code: string(response.Code)},
+			Next:     map[string]string{"code_url": response.QRCode},
+		}
 	}
 	return result
 }
 
 // Query implements psp.Provider. A query that failed leaves the trade in
 // doubt, whatever the reason.
-func (p *Provider) Query(ctx context.Context, trade psp.Trade) (result psp.Result) {
+func (p *Provider) Query(ctx context.Context, trade psp.Trade) (result psp.ChargeResult) {
 	ctx, call := watchCall(ctx)
-	defer call.annotate(&result)
+	defer call.annotate(&result.Response)
 	response, err := send[sdk.TradeQueryRsp](ctx, p, sdk.TradeQuery{OutTradeNo: trade.Number})
 	if result, failed := failure(asking, err, response, func() sdk.Error { return response.Error }); failed {
 		return result
 	}
-	result = psp.Result{
-		TradeNo: response.TradeNo, Code: string(response.TradeStatus), PaidAt: parseTime(response.SendPayDate), Mark: parseMark(response.PassbackParams),
+	result = psp.ChargeResult{
+		Response: psp.Response{TradeNo: response.TradeNo, Code: string(response.TradeStatus)},
+		PaidAt:   parseTime(response.SendPayDate), Mark: parseMark(response.PassbackParams),
 	}
 	switch response.TradeStatus {
 	case sdk.TradeStatusWaitBuyerPay:
@@ -183,7 +189,7 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) (result psp.Resul
 
 // closed returns the result for a trade with the status TRADE_CLOSED. Such a trade was either never paid or fully
 // refunded, and only a refunded one has a payment time (docs.open.alipay.com/api_1/alipay.trade.query).
-func closed(result psp.Result, response *sdk.TradeQueryRsp) psp.Result {
+func closed(result psp.ChargeResult, response *sdk.TradeQueryRsp) psp.ChargeResult {
 	if response.SendPayDate == "" {
 		result.Verdict, result.Message, result.Ended, result.Spent = psp.Terminal, messageClosed, true, true
 		return result
@@ -195,7 +201,7 @@ func closed(result psp.Result, response *sdk.TradeQueryRsp) psp.Result {
 }
 
 // paid reads the amount of a trade that was paid. An unreadable amount leaves the charge in doubt.
-func paid(result psp.Result, yuan string) psp.Result {
+func paid(result psp.ChargeResult, yuan string) psp.ChargeResult {
 	amount, err := money.ParseDecimal(yuan, "CNY")
 	if err != nil {
 		result.Verdict, result.Err = psp.InDoubt, err

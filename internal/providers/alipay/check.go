@@ -61,9 +61,9 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 
 // tryCall makes a call and reports whether the account may make it. A call counts as permitted if it succeeds, or
 // fails only because its trade or bill does not exist.
-func (p *Provider) tryCall(ctx context.Context, request sdk.Param) (result psp.Result, permitted bool) {
+func (p *Provider) tryCall(ctx context.Context, request sdk.Param) (result psp.ChargeResult, permitted bool) {
 	ctx, call := watchCall(ctx)
-	defer call.annotate(&result)
+	defer call.annotate(&result.Response)
 	response, err := send[sdk.Error](ctx, p, request)
 	result, failed := failure(asking, err, response, func() sdk.Error { return *response })
 	return result, !failed || result.Verdict == psp.NotFound || explainMissingBill(result.Code) != nil
@@ -72,7 +72,7 @@ func (p *Provider) tryCall(ctx context.Context, request sdk.Param) (result psp.R
 // checkQRProduct tests the configured product code by creating a QR code that is never shown. If Alipay rejects
 // the request, the function looks for a product code that works.
 func (p *Provider) checkQRProduct(ctx context.Context) []psp.Trouble {
-	precreate := func(product string) psp.Result {
+	precreate := func(product string) psp.ChargeResult {
 		return p.Charge(ctx, psp.ChargeRequest{
 			Number: psp.NewProbeReference(), Money: smallestAmount, Subject: psp.ProbeSubject, Method: methodPrecreate,
 			Fields: map[string]string{"product_code": product}, ExpiresAt: clock.Now().Add(10 * time.Minute),
@@ -98,7 +98,7 @@ func (p *Provider) checkQRProduct(ctx context.Context) []psp.Trouble {
 	return []psp.Trouble{trouble}
 }
 
-func describeTrouble(reported psp.Result) psp.Trouble {
+func describeTrouble(reported psp.ChargeResult) psp.Trouble {
 	trouble := diagnose(reported)
 	trouble.Code, trouble.RequestID = reported.Code, reported.RequestID
 	if reported.Code != "" {
@@ -109,7 +109,7 @@ func describeTrouble(reported psp.Result) psp.Trouble {
 
 // diagnose finds the configuration problem behind a failed call. Alipay lists its error codes at
 // opendocs.alipay.com/common/02km9f.
-func diagnose(reported psp.Result) psp.Trouble {
+func diagnose(reported psp.ChargeResult) psp.Trouble {
 	var network *url.Error
 	var unknown certificateError
 	switch code := reported.Code; {

@@ -217,8 +217,8 @@ const (
 
 // classifyRejection returns the outcome of a rejection. A rejected query proves nothing, unless it says that
 // the trade does not exist.
-func classifyRejection(op operation, problem sdk.Error) psp.Result {
-	result := psp.Result{Code: problem.SubCode, Message: problem.SubMsg}
+func classifyRejection(op operation, problem sdk.Error) psp.ChargeResult {
+	result := psp.Response{Code: problem.SubCode, Message: problem.SubMsg}.ForCharge()
 	if problem.SubCode == "" {
 		result.Code, result.Message = string(problem.Code), problem.Msg
 	}
@@ -233,7 +233,7 @@ func classifyRejection(op operation, problem sdk.Error) psp.Result {
 		result.Verdict = meaning.charge
 		result.BuyerUnseen = slices.Contains(settingsCodes, problem.Code) && !strings.HasSuffix(result.Code, "-call-limited")
 	case refunding:
-		result.Verdict, result.Again = meaning.refund, meaning.again
+		result.Verdict = meaning.refund
 	case asking:
 		// The documentation of the refund query also lists this code without the ACQ. prefix.
 		if result.Code == codeTradeNotExist || "ACQ."+result.Code == codeTradeNotExist {
@@ -245,32 +245,36 @@ func classifyRejection(op operation, problem sdk.Error) psp.Result {
 
 // failure classifies an error or an unsuccessful response. status reads the response, which is nil if none
 // arrived.
-func failure[A any](op operation, err error, response *A, status func() sdk.Error) (psp.Result, bool) {
+func failure[A any](op operation, err error, response *A, status func() sdk.Error) (psp.ChargeResult, bool) {
 	var unsigned *sdk.Error
 	switch {
 	case errors.As(err, &unsigned) && unsigned != nil:
 		return classifyUnsigned(op, *unsigned), true
 	case errors.Is(err, psp.ErrUnsent) && op != asking:
-		return psp.Result{Verdict: psp.Transient, Err: err, Message: "Alipay could not be reached"}, true
+		return psp.Response{
+			Verdict: psp.Transient, Err: err, Message: "Alipay could not be reached",
+		}.ForCharge(), true
 	case errors.Is(err, rsa.ErrVerification):
-		return psp.Result{Verdict: psp.InDoubt, Err: psp.NewSignatureError(Name)}, true
+		return psp.Response{Verdict: psp.InDoubt, Err: psp.NewSignatureError(Name)}.ForCharge(), true
 	case err != nil:
-		return psp.Result{Verdict: psp.InDoubt, Err: err}, true
+		return psp.Response{Verdict: psp.InDoubt, Err: err}.ForCharge(), true
 	case response == nil:
-		return psp.Result{Verdict: psp.InDoubt, Err: errors.New("alipay: the response is empty")}, true
+		return psp.Response{
+			Verdict: psp.InDoubt, Err: errors.New("alipay: the response is empty"),
+		}.ForCharge(), true
 	}
 	if problem := status(); problem.IsFailure() {
 		return classifyRejection(op, problem), true
 	}
-	return psp.Result{}, false
+	return psp.ChargeResult{}, false
 }
 
 // classifyUnsigned handles a rejection without Alipay's signature. The gateway omits the signature if it does
 // not know the application. No other unsigned response is trusted.
-func classifyUnsigned(op operation, problem sdk.Error) psp.Result {
+func classifyUnsigned(op operation, problem sdk.Error) psp.ChargeResult {
 	result := classifyRejection(op, problem)
 	if result.Verdict != psp.Transient {
-		result.Verdict, result.Again = psp.InDoubt, false
+		result.Verdict = psp.InDoubt
 	}
 	return result
 }

@@ -16,7 +16,11 @@ import (
 // Alipay has two calls that end a trade. Close prefers alipay.trade.close, which never moves money. The other call,
 // alipay.trade.cancel, refunds the trade if the buyer has paid by the time it arrives. Close uses it only for a
 // payment-code trade that Alipay does not know or refuses to close.
-func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.CloseResult {
+	return p.endTrade(ctx, trade).ForClose()
+}
+
+func (p *Provider) endTrade(ctx context.Context, trade psp.Trade) psp.ChargeResult {
 	status := p.Query(ctx, trade)
 	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) || isForeign(status.Mark, trade.Mark) {
 		return status
@@ -42,7 +46,7 @@ var closeRejections = []string{"ACQ.TRADE_STATUS_ERROR", "ACQ.REASON_TRADE_STATU
 
 // cancelAndConfirm cancels a trade, and queries it if the cancel's result is unknown. If the query says
 // "paid", the result stays in doubt, because the cancel may still reverse the payment.
-func (p *Provider) cancelAndConfirm(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) cancelAndConfirm(ctx context.Context, trade psp.Trade) psp.ChargeResult {
 	result := p.cancelTrade(ctx, trade)
 	if result.Verdict != psp.InDoubt {
 		return result
@@ -58,16 +62,18 @@ func (p *Provider) cancelAndConfirm(ctx context.Context, trade psp.Trade) psp.Re
 
 // closeTrade closes a trade that waits for its buyer. Alipay has no trade yet for an unscanned QR code or
 // an unopened link, so these cannot be closed and can only expire.
-func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.Result) {
+func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.ChargeResult) {
 	ctx, call := watchCall(ctx)
-	defer call.annotate(&result)
+	defer call.annotate(&result.Response)
 	response, err := send[sdk.TradeCloseRsp](ctx, p, sdk.TradeClose{OutTradeNo: trade.Number})
 	result, failed := failure(asking, err, response, func() sdk.Error { return response.Error })
 	switch {
 	case !failed:
-		return psp.Result{Verdict: psp.Terminal, TradeNo: response.TradeNo, Message: messageClosed}
+		return psp.Response{Verdict: psp.Terminal, TradeNo: response.TradeNo, Message: messageClosed}.ForCharge()
 	case result.Verdict == psp.NotFound && linkExpired(trade):
-		return psp.Result{Verdict: psp.Terminal, Code: result.Code, Message: "the link or QR code expired unused"}
+		return psp.Response{
+			Verdict: psp.Terminal, Code: result.Code, Message: "the link or QR code expired unused",
+		}.ForCharge()
 	}
 	return result
 }
@@ -77,9 +83,9 @@ func (p *Provider) closeTrade(ctx context.Context, trade psp.Trade) (result psp.
 //
 // Alipay reports success even for a trade that it does not know. cancelTrade then returns NotFound rather than a final
 // failure, because the debit may still be on its way, and Alipay does not promise to reject it.
-func (p *Provider) cancelTrade(ctx context.Context, trade psp.Trade) (result psp.Result) {
+func (p *Provider) cancelTrade(ctx context.Context, trade psp.Trade) (result psp.ChargeResult) {
 	ctx, call := watchCall(ctx)
-	defer call.annotate(&result)
+	defer call.annotate(&result.Response)
 	response, err := send[sdk.TradeCancelRsp](ctx, p, sdk.TradeCancel{OutTradeNo: trade.Number})
 	result, failed := failure(asking, err, response, func() sdk.Error { return response.Error })
 	if failed {
@@ -101,10 +107,13 @@ func (p *Provider) cancelTrade(ctx context.Context, trade psp.Trade) (result psp
 
 const messageClosed = "the trade was closed unpaid"
 
-func reverse(paid psp.Result) psp.Result {
-	return psp.Result{
-		Verdict: psp.Terminal, Reversed: true, TradeNo: paid.TradeNo, RequestID: paid.RequestID,
-		Message: "the buyer paid during the cancel, and Alipay returned the money",
+func reverse(paid psp.ChargeResult) psp.ChargeResult {
+	return psp.ChargeResult{
+		Response: psp.Response{
+			Verdict: psp.Terminal, TradeNo: paid.TradeNo, RequestID: paid.RequestID,
+			Message: "the buyer paid during the cancel, and Alipay returned the money",
+		},
+		Reversed: true,
 	}
 }
 

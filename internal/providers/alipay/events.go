@@ -97,7 +97,7 @@ func (p *Provider) readAccountLog(ctx context.Context, from, to time.Time) ([]lo
 				PageNo: strconv.Itoa(page), PageSize: strconv.Itoa(logPageSize),
 			})
 			if result, failed := failure(asking, err, response, func() sdk.Error { return response.Error }); failed {
-				return describeFailure("read the account log", result)
+				return describeFailure("read the account log", result.Response)
 			}
 			items = append(items, response.Items...)
 			return nil
@@ -143,7 +143,7 @@ func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notifi
 	}
 	status := p.Query(ctx, psp.Trade{Number: entry.number})
 	if !status.Verdict.IsConclusive() {
-		return psp.Notification{}, describeFailure("query trade "+entry.number, status)
+		return psp.Notification{}, describeFailure("query trade "+entry.number, status.Response)
 	}
 	if status.Verdict != psp.Succeeded {
 		return psp.Notification{Event: psp.EventOther}, nil
@@ -152,13 +152,13 @@ func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notifi
 		Event: psp.EventPaid, Key: keyOf(entry.number), Number: entry.number,
 		Mark: status.Mark, TradeNo: status.TradeNo, Money: status.Paid, PaidAt: status.PaidAt, Code: status.Code,
 	}
-	back := psp.Result{Verdict: psp.NotFound}
+	back := psp.Response{Verdict: psp.NotFound}.ForRefund()
 	if entry.refundID != "" {
 		back = p.findRefund(ctx, entry.number, entry.refundID)
 	}
 	switch {
 	case !back.Verdict.IsConclusive():
-		return psp.Notification{}, describeFailure("query refund "+entry.refundID, back)
+		return psp.Notification{}, describeFailure("query refund "+entry.refundID, back.Response)
 	case back.Verdict == psp.Succeeded:
 		n = refund(n, entry.refundID, back.Paid)
 		n.Refunded, n.RefundedTotal = back.Paid, money.Money{}
@@ -168,6 +168,6 @@ func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notifi
 	return n, nil
 }
 
-func describeFailure(action string, result psp.Result) error {
+func describeFailure(action string, result psp.Response) error {
 	return errors.Join(fmt.Errorf("alipay: %s: %w: %s %s", action, psp.ErrLookupFailed, result.Code, result.Message), result.Err)
 }

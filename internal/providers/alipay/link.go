@@ -9,7 +9,7 @@ import (
 // link builds the signed request that the buyer's browser or the merchant's app sends to Alipay. It makes no
 // call and is safe to repeat: the trade starts only when the buyer logs in or pays
 // (opendocs.alipay.com/open/028r8t).
-func (p *Provider) link(trade sdk.Trade, request psp.ChargeRequest) psp.Result {
+func (p *Provider) link(trade sdk.Trade, request psp.ChargeRequest) psp.ChargeResult {
 	name := "payment_url"
 	var made string
 	var err error
@@ -28,9 +28,11 @@ func (p *Provider) link(trade sdk.Trade, request psp.ChargeRequest) psp.Result {
 		})
 	}
 	if err != nil {
-		return psp.Result{Verdict: psp.Transient, Err: err, Message: "the link to Alipay could not be signed"}
+		return psp.Response{
+			Verdict: psp.Transient, Err: err, Message: "the link to Alipay could not be signed",
+		}.ForCharge()
 	}
-	return psp.Result{Verdict: psp.Pending, Next: map[string]string{name: made}}
+	return psp.ChargeResult{Response: psp.Response{Verdict: psp.Pending}, Next: map[string]string{name: made}}
 }
 
 // address is a signed link to Alipay's page.

@@ -14,26 +14,29 @@ import (
 // maxReason is the limit of refund_reason, in characters.
 const maxReason = 256
 
-// Refund implements psp.Provider. Result.Paid is the refunded amount.
+// Refund implements psp.Provider.
 //
 // Alipay requires 3 seconds between two refunds of one trade, and de-duplicates refunds by out_request_no
 // (docs.open.alipay.com/api_1/alipay.trade.refund).
-func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) (result psp.Result) {
+func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) (result psp.RefundResult) {
 	ctx, call := watchCall(ctx)
-	defer call.annotate(&result)
+	defer call.annotate(&result.Response)
 	yuan, err := request.Money.Decimal()
 	if err != nil {
-		return psp.Result{Verdict: psp.Transient, Err: err}
+		return psp.Response{Verdict: psp.Transient, Err: err}.ForRefund()
 	}
 	reason := []rune(request.Reason)
 	response, err := send[sdk.TradeRefundRsp](ctx, p, sdk.TradeRefund{
 		OutTradeNo: request.Trade.Number, OutRequestNo: request.RefundID, RefundAmount: yuan, RefundReason: string(reason[:min(len(reason), maxReason)]),
 	})
 	if result, failed := failure(refunding, err, response, func() sdk.Error { return response.Error }); failed {
-		return result
+		return psp.RefundResult{Response: result.Response, Again: result.Verdict == psp.Terminal && codes[result.Code].again}
 	}
 	if response.FundChange == "Y" {
-		return psp.Result{Verdict: psp.Succeeded, TradeNo: response.TradeNo, Code: string(response.Code), Paid: request.Money}
+		return psp.RefundResult{
+			Response: psp.Response{Verdict: psp.Succeeded, TradeNo: response.TradeNo, Code: string(response.Code)},
+			Paid:     request.Money,
+		}
 	}
 	// This call moved no money. Either an earlier call has already made this refund, or the refund is still in
 	// progress. The query shows which.
@@ -50,14 +53,14 @@ const refundSuccess = "REFUND_SUCCESS"
 // refund_status for a refund that failed or never arrived, but may also omit it for ten seconds after a refund has
 // arrived. After NotFound, it is safe to resend the refund with the same reference and amount
 // (docs.open.alipay.com/api_1/alipay.trade.fastpay.refund.query).
-func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (result psp.Result) {
+func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (result psp.RefundResult) {
 	ctx, call := watchCall(ctx)
-	defer call.annotate(&result)
+	defer call.annotate(&result.Response)
 	result = p.findRefund(ctx, request.Trade.Number, request.RefundID)
 	if result.Verdict == psp.Succeeded && result.Code != refundSuccess {
 		// The response has an amount but no status. Alipay's earlier documentation calls this a success and
 		// its current documentation a failure, so the refund stays in doubt.
-		return psp.Result{Message: "Alipay reports the refund's amount, but no refund_status"}
+		return psp.Response{Message: "Alipay reports the refund's amount, but no refund_status"}.ForRefund()
 	}
 	if result.Verdict == psp.Succeeded && result.Paid != request.Money {
 		result.Verdict = psp.InDoubt
@@ -68,19 +71,20 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (
 
 // findRefund queries a refund and returns its amount in Paid. Use it only for a refund that a webhook or the account
 // log has already reported. Unlike QueryRefund, it counts a response with an amount but no status as a success.
-func (p *Provider) findRefund(ctx context.Context, number, refundID string) psp.Result {
+func (p *Provider) findRefund(ctx context.Context, number, refundID string) psp.RefundResult {
 	response, err := send[sdk.TradeFastPayRefundQueryRsp](ctx, p, sdk.TradeFastPayRefundQuery{OutTradeNo: number, OutRequestNo: refundID})
 	if result, failed := failure(asking, err, response, func() sdk.Error { return response.Error }); failed {
-		return result
+		return result.ForRefund()
 	}
 	switch response.RefundStatus {
 	case refundSuccess:
 	case "":
 		if amount, err := money.ParseDecimal(cmp.Or(response.RefundAmount, "0"), "CNY"); err == nil && amount.Amount == 0 {
-			return psp.Result{Verdict: psp.NotFound, Code: string(response.Code)}
+			return psp.Response{Verdict: psp.NotFound, Code: string(response.Code)}.ForRefund()
 		}
 	default:
-		return psp.Result{Code: response.RefundStatus}
+		return psp.Response{Code: response.RefundStatus}.ForRefund()
 	}
-	return paid(psp.Result{TradeNo: response.TradeNo, Code: response.RefundStatus}, response.RefundAmount)
+	made := paid(psp.Response{TradeNo: response.TradeNo, Code: response.RefundStatus}.ForCharge(), response.RefundAmount)
+	return psp.RefundResult{Response: made.Response, Paid: made.Paid}
 }

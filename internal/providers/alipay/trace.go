@@ -20,7 +20,7 @@ func watchCall(ctx context.Context) (context.Context, *watchedCall) {
 
 // annotate copies Alipay's request ID and Retry-After from the headers to the result. The request ID is in the header
 // trace_id, where Alipay's Node.js SDK reads it too.
-func (c *watchedCall) annotate(result *psp.Result) {
+func (c *watchedCall) annotate(result *psp.Response) {
 	result.RequestID = cmp.Or(c.header.Get("trace_id"), result.RequestID)
 	result.RetryAfter = psp.RetryAfter(c.header)
 }

@@ -138,8 +138,8 @@ func NameSetting(provider, key string) string {
 	return strings.ToUpper("payonce_"+provider+"_"+key) + " (" + key + " in a merchants file)"
 }
 
-// Response holds the clock difference and request ID that were read from the headers of a provider's response.
-type Response struct {
+// Headers holds the clock difference and request ID that were read from the headers of a provider's response.
+type Headers struct {
 	// Ahead is how far the provider's clock is ahead of ours.
 	Ahead     time.Duration
 	RequestID string
@@ -149,24 +149,24 @@ type responseKey struct{}
 
 // WatchResponses returns a context for provider calls, and a function that describes the last response
 // received under that context. If calls of WatchResponses are nested, each of them sees the response.
-func WatchResponses(ctx context.Context) (watched context.Context, last func() Response) {
-	var latest atomic.Pointer[Response]
-	latest.Store(&Response{})
-	outer, _ := ctx.Value(responseKey{}).(func(Response))
-	return context.WithValue(ctx, responseKey{}, func(response Response) {
+func WatchResponses(ctx context.Context) (watched context.Context, last func() Headers) {
+	var latest atomic.Pointer[Headers]
+	latest.Store(&Headers{})
+	outer, _ := ctx.Value(responseKey{}).(func(Headers))
+	return context.WithValue(ctx, responseKey{}, func(response Headers) {
 		latest.Store(&response)
 		if outer != nil {
 			outer(response)
 		}
-	}), func() Response { return *latest.Load() }
+	}), func() Headers { return *latest.Load() }
 }
 
 func recordResponse(ctx context.Context, response *http.Response) {
-	record, watched := ctx.Value(responseKey{}).(func(Response))
+	record, watched := ctx.Value(responseKey{}).(func(Headers))
 	if !watched {
 		return
 	}
-	seen := Response{RequestID: cmp.Or(response.Header.Get("Request-Id"), response.Header.Get("trace_id"))}
+	seen := Headers{RequestID: cmp.Or(response.Header.Get("Request-Id"), response.Header.Get("trace_id"))}
 	if theirs, err := http.ParseTime(response.Header.Get("Date")); err == nil {
 		seen.Ahead = time.Until(theirs)
 	}

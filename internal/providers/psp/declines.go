@@ -12,7 +12,7 @@ type Rejections struct {
 	// OtherDeclines are codes that decline the buyer for a reason that only their message gives.
 	OtherDeclines []string
 	// UnlistedAreDeclines is for a provider that passes on the banks' own codes, which no list can cover. Its adapter
-	// must set Result.BuyerUnseen on every rejection that is not about the card.
+	// must set ChargeResult.BuyerUnseen on every rejection that is not about the card.
 	UnlistedAreDeclines bool
 	// OutageCodes end a charge because of a fault at the provider.
 	OutageCodes []string
@@ -28,7 +28,7 @@ type Rejections struct {
 //   - The provider's: the result is Transient without MerchantFault.
 //
 // A permanent rejection that nothing explains counts as the merchant's, so that a person sees it.
-func (d Descriptor) AssignBlame(result Result, request ChargeRequest) Result {
+func (d Descriptor) AssignBlame(result ChargeResult, request ChargeRequest) ChargeResult {
 	rejections := d.Rejections
 	switch {
 	case result.Verdict != Terminal && result.Verdict != Transient, result.InUse, result.Repeated:
@@ -63,7 +63,7 @@ func (d Descriptor) isDecline(code string) bool {
 	return slices.Contains(d.Rejections.OtherDeclines, code)
 }
 
-func (r Result) blameMerchant() Result {
+func (r ChargeResult) blameMerchant() ChargeResult {
 	r.Verdict, r.MerchantFault, r.Invalid = Transient, true, nil
 	r.Ended, r.NeedsBuyer, r.Advice = false, false, ""
 	return r

@@ -15,5 +15,5 @@ type Deliverer interface {
 	//   - An Err that wraps ErrNotRedirected: the provider did not report the refund as undelivered.
 	//   - Pending or Succeeded: the provider accepted the redirect.
 	//   - InDoubt: the redirect may have taken effect.
-	Deliver(ctx context.Context, request RefundRequest, fields map[string]string) Result
+	Deliver(ctx context.Context, request RefundRequest, fields map[string]string) RefundResult
 }

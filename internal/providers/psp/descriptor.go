@@ -43,14 +43,16 @@ type Descriptor struct {
 	RefundArrival i18n.Text
 	// SilentPortalRefunds means that no webhook reports a refund made in the portal.
 	SilentPortalRefunds bool
-	// HoldsUndeliveredRefunds means that the adapter can report Result.Undelivered.
+	// HoldsUndeliveredRefunds means that the adapter can report a refund as Undelivered.
 	HoldsUndeliveredRefunds bool
 }
 
 // DecideRefundRemedy says what to do after a refund has failed with this code. The API, the cases and an order's page
 // all take their advice from it.
 func (d Descriptor) DecideRefundRemedy(code string) RefundRemedy {
-	hasCode := func(reason RefundFailure) bool { return slices.Contains(d.RefundFailures[reason], code) }
+	hasCode := func(reason RefundFailure) bool {
+		return slices.Contains(d.RefundFailures[reason], code) || slices.Contains(OwnRefundFailures[reason], code)
+	}
 	switch {
 	case slices.ContainsFunc(refundRemedies[FindEarlierRefund], hasCode):
 		return FindEarlierRefund

@@ -12,9 +12,9 @@ type DisputeReader interface {
 	QueryDispute(ctx context.Context, number, disputeID string) (Notification, error)
 }
 
-// DisputeLister is a Provider that can also list the disputes that payonce has not heard of.
-type DisputeLister interface {
-	// ListDisputeEvents is like EventLister.ListEvents, but only for disputes, inquiries and fraud warnings.
+// ReturnLister is a Provider that can also list the disputes and refunds whose webhooks payonce has missed.
+type ReturnLister interface {
+	// ListReturnEvents is like EventLister.ListEvents, but only for refunds, disputes, inquiries and fraud warnings.
 	// An event that cannot be read does not keep the others from being applied, but it does cause an error.
-	ListDisputeEvents(ctx context.Context, since time.Time, apply func(Notification) error) error
+	ListReturnEvents(ctx context.Context, since time.Time, apply func(Notification) error) error
 }

@@ -40,6 +40,8 @@ type Policy struct {
 	CancelRefunds, ReportsCancelRefunds bool
 	// RefundGap is the least time between two refunds of one payment.
 	RefundGap time.Duration
+	// MaxRefunds is how many refunds one payment may have. Zero means no limit.
+	MaxRefunds int
 	// FailedRefundsPerSecond is how many refund calls may fail per second before payonce pauses its refund calls. Zero
 	// means no limit.
 	FailedRefundsPerSecond int

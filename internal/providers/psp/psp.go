@@ -75,8 +75,8 @@ type ChargeRequest struct {
 	// ExpiresAt is the deadline for paying, if the provider can enforce one. Zero means that the order does
 	// not expire.
 	ExpiresAt time.Time
-	// Fallback is set if this charge replaces an earlier one within the same client request. It is the Result.Fallback
-	// of that earlier charge.
+	// Fallback is set if this charge replaces an earlier one within the same client request. It is the
+	// ChargeResult.Fallback of that earlier charge.
 	Fallback string
 }
 
@@ -99,7 +99,7 @@ type Trade struct {
 	SentAt time.Time
 	// ExpiresAt is as in ChargeRequest.
 	ExpiresAt time.Time
-	// Reverse allows Close to send a reversal, which the caller has recorded. See Result.Reversible.
+	// Reverse allows Close to send a reversal, which the caller has recorded. See ReversalDue.
 	Reverse bool
 }
 
@@ -130,7 +130,10 @@ const (
 	// EventRefundPending is a refund without a result yet. It can reveal a refund that was made in the provider's
 	// dashboard, or whose request payonce has lost.
 	EventRefundPending Event = "refund_pending"
-	// EventRefundUndelivered is a refund that cannot reach the buyer; see Result.Undelivered.
+	// EventRefundReopened is like EventRefundPending, but also overturns a success: the provider waits for the buyer's
+	// bank details, perhaps because the bank has sent the money back.
+	EventRefundReopened Event = "refund_reopened"
+	// EventRefundUndelivered is a refund that cannot reach the buyer; see Undelivered.
 	EventRefundUndelivered Event = "refund_undelivered"
 	// EventDisputeOpened means that the buyer's bank took the money back, which the merchant may contest. It
 	// can be reported more than once; DisputeID identifies the dispute.
@@ -167,30 +170,35 @@ type Notification struct {
 	// key are one event.
 	Key string
 	// Number is the merchant reference and Mark the passback metadata. Each is empty if the provider does not
-	// return it.
+	// return it. A TradeNo that payonce has stored identifies the charge without them.
 	Number  string
 	Mark    Mark
 	TradeNo string
-	// OtherIDs are as in Result.
+	// OtherIDs are as in ChargeResult.
 	OtherIDs []string
-	// SavedMethod is as in Result.
+	// SavedMethod is as in ChargeResult.
 	SavedMethod string
 	// Warning applies only to EventOther. It means that the webhook needs a person's attention, and is logged with
 	// this text.
 	Warning string
-	// Money is the order's amount as the provider has it.
+	// Money is the order's amount as the provider has it. In an event about a refund, a dispute or a warning, it must
+	// be zero unless the provider says that the payment succeeded, because it makes the event pay the order.
 	Money money.Money
+	// Received is as in ChargeResult.
+	Received money.Money
 	// OtherMoney is the same amount in a second currency, if the provider converted it.
 	// Either of the two may be the order's.
 	OtherMoney money.Money
-	// PaidAt is as in Result.
+	// PaidAt is as in ChargeResult.
 	PaidAt time.Time
 	// RefundID is set for refund events. It is the merchant's refund reference, or the provider's ID for a
-	// refund made outside payonce.
+	// refund made outside payonce. It is empty if the provider does not say whose refund it is.
 	RefundID string
-	// Debiting applies only to EventWaiting. It means that a debit has begun, as in Result.
+	// ToMerchant means that the refund has that Destination.
+	ToMerchant bool
+	// Debiting applies only to EventWaiting. It means that a debit has begun, as in ChargeResult.
 	Debiting bool
-	// RefundTradeNo is the provider's id of the refund, as in the TradeNo of its Result.
+	// RefundTradeNo is the provider's id of the refund, as in the TradeNo of its RefundResult.
 	RefundTradeNo string
 	// ReportedAt is the time at which a dispute had the reported state, so that older reports can be ignored. For a
 	// refund made in the dashboard, it is the time of the refund, and any refunded total reported later includes that
@@ -239,14 +247,14 @@ type Provider interface {
 	// DebitsDirectly tells whether this request alone can move money, without the buyer acting
 	// on a code or link from the response.
 	DebitsDirectly(ChargeRequest) bool
-	Charge(context.Context, ChargeRequest) Result
+	Charge(context.Context, ChargeRequest) ChargeResult
 	// Query returns the status of a charge, identified by its merchant reference.
-	Query(context.Context, Trade) Result
+	Query(context.Context, Trade) ChargeResult
 	// Close makes a charge that is waiting for its buyer unpayable. Only the verdict Terminal confirms the close. A
 	// paid charge returns Succeeded. Any other outcome changes nothing, and Close is called again.
-	Close(context.Context, Trade) Result
-	Refund(context.Context, RefundRequest) Result
-	QueryRefund(context.Context, RefundRequest) Result
+	Close(context.Context, Trade) CloseResult
+	Refund(context.Context, RefundRequest) RefundResult
+	QueryRefund(context.Context, RefundRequest) RefundResult
 	// ParseNotification verifies and parses a webhook from its raw body. It returns an error if the webhook
 	// is forged, stale or for another account.
 	ParseNotification(ctx context.Context, header http.Header, body []byte) (Notification, error)

@@ -48,7 +48,22 @@ const (
 	RefundNotAllowed
 	RefundRejectedByOperator
 	RefundConverted
+	RefundTooMany
+	RefundOvertaken
 )
+
+// payonce gives a rejected refund one of these codes, instead of the provider's, if the payment explains the rejection.
+const (
+	// CodeAlreadyReturned means that the provider shows a dispute, or a refund that payonce had not recorded.
+	CodeAlreadyReturned = "payonce_already_returned"
+	// CodeTooManyRefunds means that the payment has reached Policy.MaxRefunds.
+	CodeTooManyRefunds = "payonce_too_many_refunds"
+)
+
+// OwnRefundFailures completes every provider's Descriptor.RefundFailures.
+var OwnRefundFailures = map[RefundFailure][]string{
+	RefundOvertaken: {CodeAlreadyReturned}, RefundTooMany: {CodeTooManyRefunds},
+}
 
 // RefundRemedy says how a buyer gets the money of a failed refund.
 type RefundRemedy int
@@ -65,6 +80,8 @@ const (
 
 // refundRemedies lists the failures that neither waiting nor any action of the merchant can fix.
 var refundRemedies = map[RefundRemedy][]RefundFailure{
-	RepayOtherwise:    {RefundExpiredCard, RefundLostCard, RefundTooLate, RefundFullOnly, RefundConverted},
-	FindEarlierRefund: {RefundAlreadyMade, RefundTooLarge, RefundDisputed},
+	RepayOtherwise: {
+		RefundExpiredCard, RefundLostCard, RefundTooLate, RefundFullOnly, RefundConverted, RefundTooMany,
+	},
+	FindEarlierRefund: {RefundAlreadyMade, RefundTooLarge, RefundDisputed, RefundOvertaken},
 }

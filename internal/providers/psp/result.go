@@ -6,24 +6,17 @@ import (
 	"github.com/payonce/payonce/internal/money"
 )
 
-// Result is a provider's classified response. Its fields are grouped by the verdict and the call to which they apply.
-// An adapter sets Verdict, and then the fields of the matching groups. A "charge" below is a result of Charge, Query or
-// Close, and a "refund" is one of Refund or QueryRefund.
-type Result struct {
+// Response is what every call to a provider returns. ChargeResult, CloseResult and RefundResult add the facts that only
+// their calls can report.
+type Response struct {
 	Verdict Verdict
 
-	// Any verdict, from any call:
-
-	// TradeNo is the provider's transaction ID, if it reported one.
+	// TradeNo is the provider's ID of the payment or refund, if it reported one.
 	TradeNo string
-	// OtherIDs are further IDs that the provider shows for the payment. They only make it searchable, and may be empty.
-	OtherIDs []string
-	// Mark is the passback metadata that the provider returned, if any.
-	Mark Mark
 	// Code is the provider's own code, for logs and for the client. If an InDoubt Charge or Refund has a Code, the
 	// provider responded. The request is then no longer in flight, so a NotFound from the next query can be trusted.
 	Code string
-	// Message is the provider's explanation; never a secret.
+	// Message is the provider's explanation. It is never a secret, but it may quote the buyer's data.
 	Message string
 	// RequestID is the provider's ID of the call, which its support asks for.
 	RequestID string
@@ -35,13 +28,40 @@ type Result struct {
 	// Err is the transport or protocol error behind the verdict, for logs.
 	Err error
 
-	// Succeeded, for a charge or a refund:
+	// Ended goes with Terminal. It means that the payment or refund itself has ended, not just that one request was
+	// rejected, so no earlier request can change the result. Terminal from a query or from Close always means that.
+	Ended bool
+	// Replayed goes with InDoubt. It means that the provider repeated a stored error, so this request started nothing
+	// and does not extend the in-flight window.
+	Replayed bool
+	// Barred goes with NotFound. It means that no request that is still in flight can move the money.
+	Barred bool
+}
 
-	// Paid is the amount that the provider reports as paid, or zero if it reports none.
+// ForCharge returns the result of a Charge or Query that has nothing to report beyond r.
+func (r Response) ForCharge() ChargeResult { return ChargeResult{Response: r} }
+
+// ForClose is like ForCharge, for Close.
+func (r Response) ForClose() CloseResult { return r.ForCharge().ForClose() }
+
+// ForRefund is like ForCharge, for Refund and QueryRefund.
+func (r Response) ForRefund() RefundResult { return RefundResult{Response: r} }
+
+// ChargeResult is the result of Charge or Query. Its fields are grouped by the verdict to which they apply.
+type ChargeResult struct {
+	Response
+
+	// Any verdict:
+
+	// OtherIDs are further IDs that the provider shows for the payment. They make it searchable, and may be empty.
+	OtherIDs []string
+	// Mark is the passback metadata that the provider returned, if any.
+	Mark Mark
+
+	// Succeeded:
+
+	// Paid is the amount that the provider reports as paid. Without it, the charge does not succeed.
 	Paid money.Money
-
-	// Succeeded, for a charge:
-
 	// PaidAt is the payment time, if the provider reports it. If the provider returns no passback metadata, this time
 	// is the only way to recognize a payment that another system made under our reference.
 	PaidAt time.Time
@@ -51,8 +71,15 @@ type Result struct {
 	RefundedTotal money.Money
 	// SavedMethod is the provider's ID of the payment method that was saved for later charges.
 	SavedMethod string
+	// Dispute is the payment's chargeback in the form of its webhook, or nil if the provider shows none.
+	Dispute *Notification
 
-	// Pending, for a charge:
+	// Pending or Terminal:
+
+	// Received is the part of the amount that has reached the provider, as after a short bank transfer.
+	Received money.Money
+
+	// Pending:
 
 	// Next is what the client needs for the next step (code_url, prepay_id, client_secret, payment_url, …).
 	Next map[string]string
@@ -68,19 +95,7 @@ type Result struct {
 	// days after the page has ended.
 	Submitted bool
 
-	// Pending, for a refund:
-
-	// Undelivered means that the money has left the merchant but cannot reach the buyer. The provider holds it until
-	// the merchant names a destination.
-	Undelivered bool
-
-	// Terminal, from Charge or Refund:
-
-	// Ended means that the payment or refund itself has ended, not just that one request was rejected, so no earlier
-	// request can change the result. Terminal from a query or from Close is always final in this sense.
-	Ended bool
-
-	// Terminal, for a charge:
+	// Terminal:
 
 	// Invalid names the request field that caused Charge's rejection, which is then not a decline of the buyer.
 	Invalid *FieldError
@@ -90,12 +105,6 @@ type Result struct {
 	NeedsBuyer bool
 	// Reversed means that our cancel or reversal has returned whatever was paid.
 	Reversed bool
-
-	// Terminal, for a refund:
-
-	// Again means that the same reference may be resent later, for example once the merchant's balance suffices. A new
-	// reference could refund twice.
-	Again bool
 
 	// Terminal or Transient, from Charge:
 
@@ -112,28 +121,11 @@ type Result struct {
 	// alternative parameters that the next charge should use.
 	Fallback string
 
-	// InDoubt, from Charge or Refund:
+	// InDoubt, from Charge:
 
-	// Replayed means that the provider repeated a stored error, so this request started nothing and does not extend the
-	// in-flight window.
-	Replayed bool
 	// Rejected means that the provider has responded to a charge with a client error whose code is unknown. The request
 	// is no longer in flight, so "not found" after Policy.QueryLag proves a decline.
 	Rejected bool
-
-	// NotFound, from any call:
-
-	// Barred means that no request that is still in flight can move the money.
-	Barred bool
-
-	// Any verdict, from Close:
-
-	// Reversible means that Close has only queried the charge's status, because only a reversal can end the charge, and
-	// a reversal would also refund a payment. The caller records the reversal and then calls Close again with
-	// Trade.Reverse.
-	Reversible bool
-	// ReversalRefused means that the reversal of Trade.Reverse was not applied and never will be.
-	ReversalRefused bool
 
 	// Never set by an adapter:
 
@@ -143,9 +135,61 @@ type Result struct {
 }
 
 // Blame names the request field that caused a rejection. Other results, and an empty field, change nothing.
-func (r Result) Blame(field string) Result {
+func (r ChargeResult) Blame(field string) ChargeResult {
 	if r.Verdict == Terminal && field != "" {
 		r.Invalid = &FieldError{Field: field, Problem: "was refused by the provider"}
 	}
 	return r
 }
+
+// ForClose returns the result of a Close that found this state of the charge, and involved no reversal.
+func (r ChargeResult) ForClose() CloseResult { return CloseResult{ChargeResult: r} }
+
+// CloseResult is the result of Close: the charge's state after the call, and the part that a reversal plays in it.
+type CloseResult struct {
+	ChargeResult
+
+	Reversal Reversal
+}
+
+// Reversal says whether a charge needs a reversal, which ends it but would also refund a payment.
+type Reversal int
+
+const (
+	// NoReversal means that none is needed now, or that the provider did not refuse it.
+	NoReversal Reversal = iota
+	// ReversalDue means that Close has only queried the charge, because only a reversal can end it. The caller records
+	// the reversal, and then calls Close again with Trade.Reverse.
+	ReversalDue
+	// ReversalRefused means that the reversal of Trade.Reverse was not applied and never will be.
+	ReversalRefused
+)
+
+// RefundResult is the result of Refund or QueryRefund.
+type RefundResult struct {
+	Response
+
+	// Paid goes with Succeeded. It is the refunded amount.
+	Paid money.Money
+	// Destination goes with Pending and Succeeded.
+	Destination Destination
+	// Again goes with Terminal. It means that the same reference may be resent later, for example once the merchant's
+	// balance suffices. A new reference could refund twice.
+	Again bool
+	// Unnamed goes with InDoubt. It means that the provider lists a refund without a reference, which may be this one.
+	// Only a resend can tell.
+	Unnamed bool
+}
+
+// Destination says where the money of an accepted refund goes.
+type Destination int
+
+const (
+	// ToBuyer is the usual destination.
+	ToBuyer Destination = iota
+	// Undelivered means that the money has left the merchant but cannot reach the buyer. The provider holds it until
+	// the merchant names another destination.
+	Undelivered
+	// ToMerchant means that the money goes to the merchant's own account, so the buyer is still owed it.
+	ToMerchant
+)

@@ -61,7 +61,7 @@ type RefundedPayment struct {
 	// Refund is the refund request, without the provider's ID of the refund.
 	Refund RefundRequest
 	// Payment is the result of a status query that was made before the refund. The buyer paid between From and Until.
-	Payment     Result
+	Payment     ChargeResult
 	From, Until time.Time
 }
 
@@ -72,7 +72,7 @@ type Assumption struct {
 	// Do says which setting to change if the assumption proves false. It is empty if no setting can be the cause.
 	Do string
 	// Test checks the assumption without moving money. It also returns the response on which its result is based.
-	Test func(context.Context, Provider, RefundedPayment) (seen Result, holds bool)
+	Test func(context.Context, Provider, RefundedPayment) (seen Response, holds bool)
 	// Inconclusive maps each response code that neither confirms nor refutes the assumption to an explanation.
 	Inconclusive map[string]string
 }
@@ -83,36 +83,36 @@ var (
 	// cancellation.
 	AssumePaymentTime = Assumption{
 		Name: "payment time", Claim: "the payment's time is read in the right time zone",
-		Test: func(_ context.Context, _ Provider, p RefundedPayment) (Result, bool) {
+		Test: func(_ context.Context, _ Provider, p RefundedPayment) (Response, bool) {
 			at := p.Payment.PaidAt
-			return p.Payment, at.After(p.From.Add(-2*MaxSkew)) && at.Before(p.Until.Add(2*MaxSkew))
+			return p.Payment.Response, at.After(p.From.Add(-2*MaxSkew)) && at.Before(p.Until.Add(2*MaxSkew))
 		},
 	}
 	// AssumeNotFound checks the response to a query for an unknown reference. If a request in doubt never reached the
 	// provider, only a "not found" can resolve it.
 	AssumeNotFound = Assumption{
 		Name: "unknown reference", Claim: `a query for an unused reference returns an authentic "not found"`,
-		Test: func(ctx context.Context, provider Provider, _ RefundedPayment) (Result, bool) {
+		Test: func(ctx context.Context, provider Provider, _ RefundedPayment) (Response, bool) {
 			seen := provider.Query(ctx, Trade{Number: NewProbeReference()})
-			return seen, seen.Verdict == NotFound
+			return seen.Response, seen.Verdict == NotFound
 		},
 	}
 	// AssumeRefundLookup checks that a refund can be found by our reference, which is all we have if the refund's
 	// response was lost.
 	AssumeRefundLookup = Assumption{
 		Name: "refund query", Claim: "the refund is found by our reference alone",
-		Test: func(ctx context.Context, provider Provider, p RefundedPayment) (Result, bool) {
+		Test: func(ctx context.Context, provider Provider, p RefundedPayment) (Response, bool) {
 			seen := provider.QueryRefund(ctx, p.Refund)
-			return seen, seen.Verdict == Succeeded
+			return seen.Response, seen.Verdict == Succeeded
 		},
 	}
 	// AssumeRefundedIsPaid checks that a status query still reports a fully refunded payment as paid. Otherwise
 	// payonce would conclude that the buyer never paid.
 	AssumeRefundedIsPaid = Assumption{
 		Name: "refunded payment", Claim: "a fully refunded payment is reported as paid and refunded",
-		Test: func(ctx context.Context, provider Provider, p RefundedPayment) (Result, bool) {
+		Test: func(ctx context.Context, provider Provider, p RefundedPayment) (Response, bool) {
 			seen := provider.Query(ctx, p.Refund.Trade)
-			return seen, seen.Verdict == Succeeded && seen.Refunded
+			return seen.Response, seen.Verdict == Succeeded && seen.Refunded
 		},
 	}
 )

@@ -10,9 +10,9 @@ func (provider signatureError) Error() string {
 		NameSetting(string(provider), "public_key") + ", or the provider's certificates if you use those"
 }
 
-// NewSignatureError returns the Result.Err for a response that does not verify with the provider's public key.
+// NewSignatureError returns the Response.Err for a response that does not verify with the provider's public key.
 func NewSignatureError(provider string) error { return signatureError(provider) }
 
 // HasWrongSignature reports whether the response did not verify. Such a response proves nothing about the money, and
 // its usual cause is a wrong key in the merchant's settings.
-func (r Result) HasWrongSignature() bool { return errors.As(r.Err, new(signatureError)) }
+func (r Response) HasWrongSignature() bool { return errors.As(r.Err, new(signatureError)) }

@@ -12,7 +12,7 @@ import (
 )
 
 // Charge implements psp.Provider.
-func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	switch resolveMethod(request.Method) {
 	case methodCheckout:
 		return p.openPage(ctx, request)
@@ -25,23 +25,23 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 
 // offer creates a PaymentIntent for the merchant's page to confirm, with any payment method that the merchant
 // has enabled (docs.stripe.com/payments/accept-a-payment).
-func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *Provider) offer(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	params, err := intentParams(tradeOf(request))
 	if err != nil {
-		return psp.Result{Verdict: psp.Transient, Err: err}
+		return psp.Response{Verdict: psp.Transient, Err: err}.ForCharge()
 	}
 	params.AutomaticPaymentMethods = &sdk.PaymentIntentCreateAutomaticPaymentMethodsParams{Enabled: sdk.Bool(true)}
 	params.Description, params.ReceiptEmail = optional(cut(request.Subject, maxDescription)), receiptEmail(request.Fields)
 	params.Customer, params.Shipping = optional(request.Fields[fieldCustomer]), shipping(request.Fields)
 	params.SetupFutureUsage = optional(request.Fields[fieldSave])
-	return p.createOrFind(ctx, request, func(key *string) (psp.Result, error) {
+	return p.createOrFind(ctx, request, func(key *string) (psp.ChargeResult, error) {
 		params.IdempotencyKey = key
 		intent, err := p.client.V1PaymentIntents.Create(ctx, params)
 		if err == nil && replayed(intent.LastResponse) {
 			intent, err = p.retrieve(ctx, intent.ID)
 		}
 		if err != nil {
-			return psp.Result{}, err
+			return psp.ChargeResult{}, err
 		}
 		return classifyIntent(intent), nil
 	})
@@ -59,8 +59,8 @@ const repeatTime = time.Hour
 //
 // A duplicate object is still possible. It does no harm, because the buyer is given only one of the two to pay.
 func (p *Provider) createOrFind(
-	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.Result, error),
-) psp.Result {
+	ctx context.Context, request psp.ChargeRequest, create func(key *string) (psp.ChargeResult, error),
+) psp.ChargeResult {
 	trade := tradeOf(request)
 	trade.StartedAt = clock.Now().Add(-repeatTime)
 	for generation := 1; generation <= maxGenerations; generation++ {
@@ -80,7 +80,7 @@ func (p *Provider) createOrFind(
 }
 
 // chargeCard creates a PaymentIntent and confirms it. Each of the two calls has its own idempotency key.
-func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	intent, err := p.open(ctx, tradeOf(request), p.chooseLimit(request))
 	switch {
 	case errors.Is(err, errSpent):
@@ -98,7 +98,7 @@ func (p *Provider) chargeCard(ctx context.Context, request psp.ChargeRequest) ps
 }
 
 // confirm charges the card. Every retry uses the same idempotency key.
-func (p *Provider) confirm(ctx context.Context, intent found, request psp.ChargeRequest) psp.Result {
+func (p *Provider) confirm(ctx context.Context, intent found, request psp.ChargeRequest) psp.ChargeResult {
 	params := &sdk.PaymentIntentConfirmParams{
 		Params:        sdk.Params{IdempotencyKey: key(request.Number, intent.generation, "confirm")},
 		PaymentMethod: optional(request.Fields[fieldMethod]), ConfirmationToken: optional(request.Fields[fieldToken]),
@@ -169,7 +169,7 @@ const (
 //
 // If an update with a customer, receipt email or shipping address fails, describe returns the failure, and the charge
 // stops before any money moves. Any other failed update is ignored, and the payment goes ahead.
-func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.Result {
+func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRequest) *psp.ChargeResult {
 	params := sdk.PaymentIntentUpdateParams{
 		Description: optional(cut(request.Subject, maxDescription)), ReceiptEmail: receiptEmail(request.Fields),
 		Customer: optional(request.Fields[fieldCustomer]), Shipping: shipping(request.Fields),
@@ -193,13 +193,13 @@ func (p *Provider) describe(ctx context.Context, id string, request psp.ChargeRe
 }
 
 // screenCardless handles the failure of a call that carries no card, and so cannot decline one.
-func screenCardless(result psp.Result) psp.Result {
+func screenCardless(result psp.ChargeResult) psp.ChargeResult {
 	result.BuyerUnseen = result.BuyerUnseen || result.Verdict == psp.Terminal && result.Code != codeIdempotency
 	return result
 }
 
 // markRetryable marks the failure of a call that cannot move money as safe to retry.
-func markRetryable(result psp.Result) psp.Result {
+func markRetryable(result psp.ChargeResult) psp.ChargeResult {
 	if result.Verdict == psp.InDoubt {
 		result.Verdict, result.Spent = psp.Transient, false
 	}
@@ -208,6 +208,6 @@ func markRetryable(result psp.Result) psp.Result {
 
 // spent returns the result for a charge whose idempotency keys are all unusable (see maxGenerations). A retry needs a
 // new charge.
-func spent() psp.Result {
-	return psp.Result{Verdict: psp.Terminal, Code: codeSpent, Message: errSpent.Error()}
+func spent() psp.ChargeResult {
+	return psp.Response{Verdict: psp.Terminal, Code: codeSpent, Message: errSpent.Error()}.ForCharge()
 }

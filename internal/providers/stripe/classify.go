@@ -96,22 +96,22 @@ const (
 )
 
 // classifyError returns the outcome of a failed call. A failed query says nothing about the payment.
-func classifyError(op operation, err error) psp.Result {
+func classifyError(op operation, err error) psp.ChargeResult {
 	var problem *sdk.Error
 	switch {
 	case errors.As(err, &problem):
 		return classifyResponse(op, problem)
 	case errors.Is(err, psp.ErrUnsent) && op != querying:
-		return psp.Result{Verdict: psp.Transient, Err: err, Message: "Stripe could not be reached"}
+		return psp.Response{Verdict: psp.Transient, Err: err, Message: "Stripe could not be reached"}.ForCharge()
 	default:
-		return psp.Result{Verdict: psp.InDoubt, Err: err}
+		return psp.Response{Verdict: psp.InDoubt, Err: err}.ForCharge()
 	}
 }
 
 // classifyResponse returns the outcome of an error response. It does not keep the error itself, which may contain a
 // client_secret.
-func classifyResponse(op operation, problem *sdk.Error) psp.Result {
-	result := psp.Result{Code: codeOf(problem), Message: problem.Msg, RequestID: problem.RequestID}
+func classifyResponse(op operation, problem *sdk.Error) psp.ChargeResult {
+	result := psp.Response{Code: codeOf(problem), Message: problem.Msg, RequestID: problem.RequestID}.ForCharge()
 	if problem.LastResponse != nil {
 		result.RetryAfter = psp.RetryAfter(problem.LastResponse.Header)
 	}

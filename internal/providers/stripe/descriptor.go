@@ -57,11 +57,13 @@ var Descriptor = psp.Descriptor{
 	},
 	RefundFailures: map[psp.RefundFailure][]string{
 		psp.RefundExpiredCard:         {"expired_or_canceled_card"},
-		psp.RefundInsufficientBalance: {"balance_insufficient"},
+		psp.RefundInsufficientBalance: {"balance_insufficient", "insufficient_funds"},
 		psp.RefundLostCard:            {"lost_or_stolen_card"},
 		psp.RefundAlreadyMade:         {"charge_already_refunded"},
-		psp.RefundDisputed:            {"charge_disputed", "refund_disputed_payment"},
-		psp.RefundNotAllowed:          {"charge_not_refundable"},
+		psp.RefundDisputed: {
+			"charge_disputed", "refund_disputed_payment", "charge_for_pending_refund_disputed",
+		},
+		psp.RefundNotAllowed: {"charge_not_refundable"},
 	},
 	FinalRefundCodes: []string{"charge_not_refundable"},
 	RefundArrival: i18n.Text{ // support.stripe.com/questions/customer-refund-processing-time

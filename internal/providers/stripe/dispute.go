@@ -37,9 +37,8 @@ func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, e
 	if err := json.Unmarshal(event.Data.Raw, dispute); err != nil {
 		return ignored, fmt.Errorf("read the dispute: %w", err)
 	}
-	n := ignored
-	intent, ours, err := p.identifyOwner(ctx, dispute.PaymentIntent, &n)
-	if err != nil || !ours {
+	n, refunded, err := p.identifyPayment(ctx, ignored, dispute.PaymentIntent)
+	if err != nil || n.TradeNo == "" {
 		return ignored, err
 	}
 	n.ReportedAt = clock.Now()
@@ -52,9 +51,14 @@ func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, e
 	default:
 		return ignored, lookupError("dispute "+dispute.ID, err)
 	}
+	return reportDispute(n, dispute, refunded)
+}
+
+// reportDispute fills in n with a dispute's details. refunded is as in sumReinstated.
+func reportDispute(n psp.Notification, dispute *sdk.Dispute, refunded int64) (_ psp.Notification, err error) {
 	n.Event, n.DisputeID, n.Reason = classifyDispute(dispute), dispute.ID, string(dispute.Reason)
 	if n.Event == "" {
-		return ignored, fmt.Errorf("dispute %s has an unknown status %q", dispute.ID, dispute.Status)
+		return n, fmt.Errorf("dispute %s has an unknown status %q", dispute.ID, dispute.Status)
 	}
 	if evidence := dispute.EvidenceDetails; evidence != nil && evidence.DueBy > 0 {
 		n.RespondBy = time.Unix(evidence.DueBy, 0).UTC()
@@ -62,15 +66,41 @@ func (p *Provider) parseDispute(ctx context.Context, ignored psp.Notification, e
 	if n.Event == psp.EventBankInquiry || n.Event == psp.EventWarningClosed {
 		return n, nil
 	}
-	if returned := sumReinstated(dispute, intent.refunded); n.Event == psp.EventDisputeLost && returned > 0 {
+	if returned := sumReinstated(dispute, refunded); n.Event == psp.EventDisputeLost && returned > 0 {
 		if returned >= dispute.Amount {
 			n.Event = psp.EventDisputeWon
 		} else if n.Reinstated, err = minor(returned, string(dispute.Currency)); err != nil {
-			return ignored, err
+			return n, err
 		}
 	}
 	n.Disputed, err = minor(dispute.Amount, string(dispute.Currency))
 	return n, err
+}
+
+// addDispute adds the latest chargeback to the result for a paid intent, if Stripe says that its charge is disputed.
+// An API key that may not read disputes leaves them to the webhooks.
+func (p *Provider) addDispute(
+	ctx context.Context, result psp.ChargeResult, intent *sdk.PaymentIntent,
+) psp.ChargeResult {
+	if result.Verdict != psp.Succeeded || intent.LatestCharge == nil || !intent.LatestCharge.Disputed {
+		return result
+	}
+	queried := psp.Notification{ReportedAt: clock.Now()}
+	params := &sdk.DisputeListParams{PaymentIntent: sdk.String(intent.ID)}
+	for dispute, err := range p.client.V1Disputes.List(ctx, params).All(ctx) {
+		if hasStatus(err, http.StatusForbidden) {
+			break
+		} else if err != nil {
+			return classifyError(querying, err)
+		}
+		// A dispute that cannot be read must not hide the payment. The hourly check reports it as an error.
+		n, err := reportDispute(queried, dispute, intent.LatestCharge.AmountRefunded)
+		if err == nil && n.Disputed.Amount > 0 {
+			result.Dispute = &n
+			break
+		}
+	}
+	return result
 }
 
 // QueryDispute implements psp.DisputeReader.
@@ -87,12 +117,12 @@ func (p *Provider) QueryDispute(ctx context.Context, _, disputeID string) (psp.N
 	return p.parseDispute(ctx, ignored, sdk.Event{Data: &sdk.EventData{Raw: dispute.LastResponse.RawJSON}})
 }
 
-// ListDisputeEvents implements psp.DisputeLister.
-func (p *Provider) ListDisputeEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
+// ListReturnEvents implements psp.ReturnLister.
+func (p *Provider) ListReturnEvents(ctx context.Context, since time.Time, apply func(psp.Notification) error) error {
 	ctx = startReading(ctx)
 	var found []psp.Notification
 	var unread error
-	list := p.pageEvents(disputeEventTypes, &sdk.RangeQueryParams{GreaterThanOrEqual: since.Unix()})
+	list := p.pageEvents(returnEvents, &sdk.RangeQueryParams{GreaterThanOrEqual: since.Unix()})
 	listErr := readPages(ctx, list, func(page []*sdk.Event) (string, error) {
 		for _, event := range page {
 			bounded, cancel := context.WithTimeout(ctx, listCallTime)
@@ -144,9 +174,8 @@ func (p *Provider) warningEvent(ctx context.Context, n psp.Notification, object 
 	if !warning.Actionable { // the payment has since been refunded or disputed
 		return n, nil
 	}
-	reported := n
-	ours, err := p.ownerOf(ctx, warning.PaymentIntent, &reported)
-	if err != nil || !ours {
+	reported, _, err := p.identifyPayment(ctx, n, warning.PaymentIntent)
+	if err != nil || reported.TradeNo == "" {
 		return n, err
 	}
 	reported.Event, reported.DisputeID, reported.Reason = psp.EventFraudWarning, warning.ID, string(warning.FraudType)

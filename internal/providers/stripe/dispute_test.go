@@ -22,7 +22,7 @@ func TestDisputes(t *testing.T) {
 		"status":%q,"evidence_details":{"due_by":1798000000},"metadata":{}}`
 	taken := psp.Notification{
 		Key: "webhook:stripe:evt_1", Number: first, Mark: ours, TradeNo: "pi_1", DisputeID: "du_1", Disputed: usd(900), Reason: "product_not_received",
-		RespondBy: time.Unix(1798000000, 0).UTC(),
+		RespondBy: time.Unix(1798000000, 0).UTC(), Money: usd(1000),
 	}
 	feared := taken
 	feared.Disputed = money.Money{}
@@ -53,9 +53,15 @@ func TestDisputes(t *testing.T) {
 			require.Equal(t, test.want, notified(t, s.provider, event(test.kind, fmt.Sprintf(dispute, test.status))))
 		})
 	}
-	foreign := newServer(t, map[string][]told{reads: {{http.StatusOK, `{"id":"pi_1","object":"payment_intent","metadata":{"order_id":"7"}}`, false}}})
+	foreign := newServer(t, map[string][]told{
+		reads:                   {{http.StatusOK, `{"id":"pi_1","object":"payment_intent","metadata":{"order_id":"7"}}`, false}},
+		"GET /v1/disputes/du_1": {problem(http.StatusForbidden, "invalid_request_error", "")},
+	})
 	body := event("charge.dispute.created", fmt.Sprintf(dispute, "needs_response"))
-	require.Equal(t, psp.EventOther, notified(t, foreign.provider, body).Event, "another shop of the account")
+	unmarked := taken
+	unmarked.Event, unmarked.Code = psp.EventDisputeOpened, "charge.dispute.created"
+	unmarked.Number, unmarked.Mark, unmarked.Money = "", psp.Mark{}, money.Money{}
+	require.Equal(t, unmarked, notified(t, foreign.provider, body), "only its ID can say whose payment this is")
 	silent := newServer(t, map[string][]told{reads: {problem(http.StatusInternalServerError, "api_error", "")}})
 	_, err := silent.provider.ParseNotification(t.Context(), signed(body, psptest.Keys(t).StripeWebhookSecret, time.Now()), []byte(body))
 	require.ErrorIs(t, err, psp.ErrLookupFailed)
@@ -76,8 +82,8 @@ func TestFraudWarning(t *testing.T) {
 	warning := `{"id":"issfr_1","object":"radar.early_fraud_warning","actionable":true,"charge":"ch_1","payment_intent":"pi_1","fraud_type":"made_with_stolen_card"}`
 	require.Equal(t, psp.Notification{
 		Event: psp.EventFraudWarning, Key: "webhook:stripe:evt_1", Number: first, Mark: ours, TradeNo: "pi_1", DisputeID: "issfr_1",
-		OtherIDs: []string{"ch_1", "issfr_1"},
-		Reason:   "made_with_stolen_card", Code: "radar.early_fraud_warning.created",
+		OtherIDs: []string{"ch_1", "issfr_1"}, Money: usd(1000),
+		Reason: "made_with_stolen_card", Code: "radar.early_fraud_warning.created",
 	}, notified(t, s.provider, event("radar.early_fraud_warning.created", warning)))
 	refunded := strings.Replace(warning, "true", "false", 1)
 	require.Equal(t, psp.EventOther, notified(t, s.provider, event("radar.early_fraud_warning.created", refunded)).Event)
@@ -93,7 +99,8 @@ func TestClosedPages(t *testing.T) {
 		require.Equal(t, closed, notified(t, s.provider, event(kind, page("expired").body)))
 	}
 	foreign := strings.Replace(page("expired").body, metadata, "{}", 1)
-	require.Equal(t, psp.EventOther, notified(t, s.provider, event("checkout.session.expired", foreign)).Event)
+	closed.Number, closed.Mark = "", psp.Mark{}
+	require.Equal(t, closed, notified(t, s.provider, event(closed.Code, foreign)))
 	require.Equal(t, psp.EventOther, notified(t, s.provider, event("checkout.session.completed", page("complete").body)).Event,
 		"the payment itself is told of")
 }
@@ -166,7 +173,7 @@ func TestDisputeWithANewStatusHidesNoOther(t *testing.T) {
 	}
 	routes["GET /v1/events"] = []told{list(events...)}
 	applied := map[string]psp.Event{}
-	err := newServer(t, routes).provider.ListDisputeEvents(t.Context(), time.Now(), func(n psp.Notification) error {
+	err := newServer(t, routes).provider.ListReturnEvents(t.Context(), time.Now(), func(n psp.Notification) error {
 		applied[n.DisputeID] = n.Event
 		return nil
 	})

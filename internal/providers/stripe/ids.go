@@ -56,6 +56,8 @@ func identifyCharge(n psp.Notification, object json.RawMessage) (psp.Notificatio
 	}
 	if number, mark, ours := readOwner(charge.Metadata); ours {
 		n.Event, n.Number, n.Mark = psp.EventIdentified, number, mark
+	} else if charge.PaymentIntent != nil {
+		n.Event, n.TradeNo = psp.EventIdentified, charge.PaymentIntent.ID
 	}
 	return n, nil
 }

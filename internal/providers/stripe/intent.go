@@ -11,6 +11,7 @@ import (
 
 	sdk "github.com/stripe/stripe-go/v85"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -64,8 +65,8 @@ func metadata(trade psp.Trade) map[string]string {
 	return map[string]string{metaOrder: trade.Mark.OrderID, metaCharge: trade.Number}
 }
 
-// readOwner returns the charge that a Stripe object's metadata names. ours is false if the object belongs to another
-// system that shares the Stripe account.
+// readOwner returns the charge that a Stripe object's metadata names. ours is false if it names none: the object
+// belongs to another system that shares the Stripe account, or somebody has edited its metadata.
 func readOwner(metadata map[string]string) (number string, mark psp.Mark, ours bool) {
 	mark = psp.Mark{OrderID: metadata[metaOrder], ChargeID: metadata[metaCharge]}
 	if mark.ChargeID != "" {
@@ -145,8 +146,10 @@ func attempted(intent *sdk.PaymentIntent) bool {
 
 // classifyIntent maps an intent's status to an outcome (docs.stripe.com/payments/paymentintents/lifecycle).
 // NotFound means that payonce has not tried to confirm the intent yet.
-func classifyIntent(intent *sdk.PaymentIntent) psp.Result {
-	result := psp.Result{TradeNo: intent.ID, Code: string(intent.Status), RequestID: requestID(intent.LastResponse)}
+func classifyIntent(intent *sdk.PaymentIntent) psp.ChargeResult {
+	result := psp.Response{
+		TradeNo: intent.ID, Code: string(intent.Status), RequestID: requestID(intent.LastResponse),
+	}.ForCharge()
 	_, result.Mark, _ = readOwner(intent.Metadata)
 	result.OtherIDs, result.SavedMethod = chargeIDs(intent.LatestCharge), savedMethod(intent)
 	switch intent.Status {
@@ -156,6 +159,7 @@ func classifyIntent(intent *sdk.PaymentIntent) psp.Result {
 		result.Verdict, result.Debiting, result.Submitted = psp.Pending, true, true
 	case sdk.PaymentIntentStatusRequiresAction:
 		result.Verdict, result.Next, result.Submitted = psp.Pending, nextAction(intent), awaitsFunds(intent)
+		result.Received = readReceived(intent)
 	case sdk.PaymentIntentStatusRequiresPaymentMethod, sdk.PaymentIntentStatusRequiresConfirmation:
 		return unpaid(result, intent)
 	case sdk.PaymentIntentStatusCanceled:
@@ -176,9 +180,23 @@ func awaitsFunds(intent *sdk.PaymentIntent) bool {
 	}, intent.NextAction.Type)
 }
 
+// readReceived returns what a short bank transfer has brought, or zero if Stripe does not say what remains
+// (docs.stripe.com/payments/bank-transfers/accept-a-payment).
+func readReceived(intent *sdk.PaymentIntent) money.Money {
+	if intent.NextAction == nil || intent.NextAction.DisplayBankTransferInstructions == nil {
+		return money.Money{}
+	}
+	remaining := intent.NextAction.DisplayBankTransferInstructions.AmountRemaining
+	received, err := minor(intent.Amount-remaining, string(intent.Currency))
+	if err != nil || remaining <= 0 || remaining >= intent.Amount {
+		return money.Money{}
+	}
+	return received
+}
+
 // addChargeDetails adds the time at which the buyer submitted the payment, and the total refunded since. Only an
 // expanded charge object has these details.
-func addChargeDetails(result psp.Result, charge *sdk.Charge) psp.Result {
+func addChargeDetails(result psp.ChargeResult, charge *sdk.Charge) psp.ChargeResult {
 	if charge == nil || charge.Created == 0 {
 		return result
 	}
@@ -192,7 +210,7 @@ func addChargeDetails(result psp.Result, charge *sdk.Charge) psp.Result {
 // unpaid classifies an intent that needs a payment method. If the buyer's page has the client_secret, the
 // intent stays pending even after a decline, because another card can pay it until it is cancelled
 // (docs.stripe.com/payments/paymentintents/lifecycle).
-func unpaid(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
+func unpaid(result psp.ChargeResult, intent *sdk.PaymentIntent) psp.ChargeResult {
 	problem := intent.LastPaymentError
 	if problem != nil {
 		result.Code, result.Message = codeOf(problem), problem.Msg
@@ -225,7 +243,7 @@ func nextAction(intent *sdk.PaymentIntent) map[string]string {
 
 // paid marks the result as succeeded with the given amount. If the amount is unreadable, the result is in doubt
 // instead.
-func paid(result psp.Result, amount int64, currency string) psp.Result {
+func paid(result psp.ChargeResult, amount int64, currency string) psp.ChargeResult {
 	moved, err := minor(amount, currency)
 	if err != nil {
 		result.Verdict, result.Err = psp.InDoubt, err

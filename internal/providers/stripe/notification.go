@@ -15,14 +15,15 @@ import (
 	sdk "github.com/stripe/stripe-go/v85"
 	"github.com/stripe/stripe-go/v85/webhook"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 const signatureHeader = "Stripe-Signature"
 
 // ParseNotification implements psp.Provider. The signature covers the timestamp and the body
-// (docs.stripe.com/webhooks#verify-manually). Stripe sends the events of every system on the account, so the
-// intent's metadata decides whether an event is ours.
+// (docs.stripe.com/webhooks#verify-manually). Stripe sends the events of every system on the account. They are all
+// reported, because only the stored IDs can tell another system's payment from one of ours with edited metadata.
 func (p *Provider) ParseNotification(ctx context.Context, header http.Header, body []byte) (psp.Notification, error) {
 	if err := p.verify(header, body, time.Now()); err != nil {
 		return psp.Notification{}, err
@@ -50,7 +51,7 @@ func (p *Provider) parseEvent(ctx context.Context, event sdk.Event) (psp.Notific
 	case sdk.EventTypePaymentIntentSucceeded:
 		n, err = p.parsePayment(ctx, n, event)
 	case sdk.EventTypePaymentIntentProcessing, sdk.EventTypePaymentIntentRequiresAction, sdk.EventTypePaymentIntentPaymentFailed,
-		sdk.EventTypePaymentIntentCanceled:
+		sdk.EventTypePaymentIntentCanceled, sdk.EventTypePaymentIntentPartiallyFunded:
 		n, err = parseUnpaidIntent(n, event.Data.Raw)
 	case sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed, sdk.EventTypeChargeRefundUpdated:
 		n, err = p.parseRefund(ctx, n, event.Data.Raw)
@@ -69,7 +70,10 @@ func (p *Provider) parseEvent(ctx context.Context, event sdk.Event) (psp.Notific
 		}
 	default: // other events have no effect
 	}
-	if err != nil {
+	if err != nil && n.TradeNo != "" && n.Number == "" && !errors.Is(err, psp.ErrLookupFailed) {
+		// Another system's payment may have an amount or a status that payonce does not support.
+		return psp.Notification{Event: psp.EventOther}, nil
+	} else if err != nil {
 		return psp.Notification{}, fmt.Errorf("stripe: event %s: %w", event.ID, err)
 	}
 	if n.Event != psp.EventOther {
@@ -123,10 +127,7 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	if err := json.Unmarshal(event.Data.Raw, &intent); err != nil {
 		return n, fmt.Errorf("read the payment intent: %w", err)
 	}
-	number, mark, ours := readOwner(intent.Metadata)
-	if !ours {
-		return n, nil
-	}
+	n = identify(n, intent.ID, intent.Metadata)
 	if intent.Status != sdk.PaymentIntentStatusSucceeded {
 		return n, fmt.Errorf("payment intent %s succeeded and has status %q", intent.ID, intent.Status)
 	}
@@ -134,7 +135,7 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	if err != nil {
 		return n, err
 	}
-	n.Event, n.Number, n.Mark, n.TradeNo, n.Money = psp.EventPaid, number, mark, intent.ID, received
+	n.Event, n.Money = psp.EventPaid, received
 	n.PaidAt, n.SavedMethod = eventTime(event), savedMethod(&intent)
 	// A bank debit succeeds days after the buyer submitted it. Only Stripe's charge object has the submission time, so
 	// that object is fetched. If the fetch fails, the payment is normally reported without a time.
@@ -147,7 +148,7 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	isSlowCard := wasOffSession(&intent) && n.PaidAt.Sub(time.Unix(intent.Created, 0)) > time.Minute
 	if !allowsOnlyCards(&intent) || isSlowCard {
 		n.PaidAt = time.Time{}
-		if !psp.IsRecorded(ctx, number) {
+		if n.Number != "" && !psp.IsRecorded(ctx, n.Number) {
 			err := psp.RetryListCall(ctx, func() error {
 				current, err := p.identifyIntent(ctx, intent.ID)
 				n.PaidAt, n.SavedMethod = current.paidAt, current.savedMethod
@@ -173,21 +174,22 @@ func eventTime(event sdk.Event) time.Time {
 //
 // The status "canceled" is final, so it closes the charge without a query. Two kinds of cancelled intent still need
 // the query:
-//   - The charge has a legacy reference, and so may have continued with another intent.
+//   - The charge may have a legacy reference, and so may have continued with another intent.
 //   - An off-session payment was declined. The event lacks the decline's code and advice.
 func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	var intent sdk.PaymentIntent
 	if err := json.Unmarshal(object, &intent); err != nil {
 		return n, fmt.Errorf("read the payment intent: %w", err)
 	}
-	number, mark, ours := readOwner(intent.Metadata)
-	if !ours || intent.Status == sdk.PaymentIntentStatusRequiresAction && !awaitsFunds(&intent) {
+	if intent.Status == sdk.PaymentIntentStatusRequiresAction && !awaitsFunds(&intent) {
 		return n, nil
 	}
-	n.Event, n.Number, n.Mark = psp.EventWaiting, number, mark
+	n = identify(n, intent.ID, intent.Metadata)
+	n.Event, n.Received = psp.EventWaiting, readReceived(&intent)
 	n.Debiting = intent.Status == sdk.PaymentIntentStatusProcessing
-	if intent.Status == sdk.PaymentIntentStatusCanceled && !isLegacyReference(number) && (!wasOffSession(&intent) || !attempted(&intent)) {
-		n.Event, n.TradeNo = psp.EventClosed, intent.ID
+	isPlain := n.Number != "" && !isLegacyReference(n.Number) && (!wasOffSession(&intent) || !attempted(&intent))
+	if intent.Status == sdk.PaymentIntentStatusCanceled && isPlain {
+		n.Event = psp.EventClosed
 	}
 	var err error
 	n.Money, err = minor(intent.Amount, string(intent.Currency))
@@ -199,32 +201,33 @@ func parseUnpaidIntent(n psp.Notification, object json.RawMessage) (psp.Notifica
 // refund failure from charge.refund.updated.
 const eachRefundSince = "2024-10-28"
 
-// ownerOf fetches a PaymentIntent, and copies into reported the fields that identify our charge. If the intent lacks
-// our metadata, it belongs to another system, and ours is false.
-func (p *Provider) ownerOf(ctx context.Context, of *sdk.PaymentIntent, reported *psp.Notification) (ours bool, err error) {
-	_, ours, err = p.identifyOwner(ctx, of, reported)
-	return ours, err
+// identify says which payment an event is about: by Stripe's ID, and by the charge that its metadata names, if any.
+func identify(n psp.Notification, id string, metadata map[string]string) psp.Notification {
+	n.TradeNo = id
+	if number, mark, ours := readOwner(metadata); ours {
+		n.Number, n.Mark = number, mark
+	}
+	return n
 }
 
-// identifyOwner is ownerOf for a caller that also needs the intent.
-func (p *Provider) identifyOwner(
-	ctx context.Context, of *sdk.PaymentIntent, reported *psp.Notification,
-) (intent intentIdentity, ours bool, err error) {
+// identifyPayment fetches the intent that a refund, dispute or warning belongs to, and adds it to n. TradeNo stays
+// empty if there is no such intent. refunded is as in intentIdentity.
+func (p *Provider) identifyPayment(
+	ctx context.Context, n psp.Notification, of *sdk.PaymentIntent,
+) (_ psp.Notification, refunded int64, err error) {
 	if of == nil {
-		return intent, false, nil
+		return n, 0, nil
 	}
-	intent, err = p.identifyIntent(ctx, of.ID)
+	intent, err := p.identifyIntent(ctx, of.ID)
 	if hasStatus(err, http.StatusNotFound) {
-		return intent, false, nil
-	}
-	if err != nil {
-		return intent, false, lookupError("payment intent "+of.ID, err)
+		return n, 0, nil
+	} else if err != nil {
+		return n, 0, lookupError("payment intent "+of.ID, err)
 	}
 	// Include the payment's details, because this event may be the first that payonce learns of the payment. PaidAt
 	// matters if the order was cancelled: it shows whether the buyer paid before the cancellation.
-	reported.TradeNo, reported.PaidAt, reported.SavedMethod = intent.id, intent.paidAt, intent.savedMethod
-	reported.Number, reported.Mark, ours = readOwner(intent.metadata)
-	return intent, ours, nil
+	n.Money, n.PaidAt, n.SavedMethod = intent.paid, intent.paidAt, intent.savedMethod
+	return identify(n, intent.id, intent.metadata), intent.refunded, nil
 }
 
 // intentIdentity holds the fields of an intent that events need. It is kept small, because one is cached for every
@@ -232,6 +235,7 @@ func (p *Provider) identifyOwner(
 type intentIdentity struct {
 	id          string
 	metadata    map[string]string
+	paid        money.Money // It is zero unless the intent has succeeded.
 	paidAt      time.Time
 	savedMethod string
 	// refunded is in Stripe's units. It is 0 if the API key may not read charges.
@@ -245,7 +249,8 @@ func (p *Provider) identifyIntent(ctx context.Context, id string) (intentIdentit
 			return intentIdentity{}, err
 		}
 		refunded := cmp.Or(intent.LatestCharge, &sdk.Charge{}).AmountRefunded
-		return intentIdentity{intent.ID, intent.Metadata, classifyIntent(intent).PaidAt, savedMethod(intent), refunded}, nil
+		state := classifyIntent(intent)
+		return intentIdentity{intent.ID, intent.Metadata, state.Paid, state.PaidAt, state.SavedMethod, refunded}, nil
 	})
 }
 
@@ -261,16 +266,10 @@ func closedPage(n psp.Notification, object json.RawMessage) (psp.Notification, e
 	if err := json.Unmarshal(object, &page); err != nil {
 		return n, fmt.Errorf("read the checkout session: %w", err)
 	}
-	number, mark, ours := readOwner(page.Metadata)
-	if !ours {
-		return n, nil
-	}
+	n = identify(n, page.ID, page.Metadata)
 	amount, err := minor(page.AmountTotal, string(page.Currency))
-	if err != nil {
-		return n, err
-	}
-	n.Event, n.Number, n.Mark, n.TradeNo, n.Money = psp.EventClosed, number, mark, page.ID, amount
-	return n, nil
+	n.Event, n.Money = psp.EventClosed, amount
+	return n, err
 }
 
 // Acknowledge implements psp.Provider: any 2xx status will do

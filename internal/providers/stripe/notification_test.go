@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/stripe/stripe-go/v85/webhook"
 
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/providers/stripe"
 	"github.com/payonce/payonce/internal/testkit/psptest"
@@ -59,7 +60,7 @@ func TestNotifications(t *testing.T) {
 		return n
 	}
 	queryNow := func(n *psp.Notification) {
-		n.Event, n.TradeNo, n.OtherIDs, n.Money = psp.EventWaiting, "", []string{"pi_1"}, usd(1000)
+		n.Event, n.Money = psp.EventWaiting, usd(1000)
 	}
 	other := func(code string) psp.Notification {
 		return psp.Notification{Event: psp.EventOther, Key: "webhook:stripe:evt_1", Code: code}
@@ -71,8 +72,11 @@ func TestNotifications(t *testing.T) {
 		"paid": {"payment_intent.succeeded", intentJSON("pi_1", "succeeded"), made("payment_intent.succeeded", func(n *psp.Notification) {
 			n.Event, n.Money = psp.EventPaid, usd(1000)
 		})},
-		"an intent of somebody else's": {
-			"payment_intent.succeeded", strings.Replace(intentJSON("pi_1", "succeeded"), metadata, "{}", 1), other("payment_intent.succeeded"),
+		"an intent without metadata": {
+			"payment_intent.succeeded", strings.Replace(intentJSON("pi_1", "succeeded"), metadata, "{}", 1),
+			made("payment_intent.succeeded", func(n *psp.Notification) {
+				n.Event, n.Money, n.Number, n.Mark = psp.EventPaid, usd(1000), "", psp.Mark{}
+			}),
 		},
 		"a total": {"charge.refunded", `{"id":"ch_1","object":"charge","amount_refunded":300}`, other("charge.refunded")},
 		"waiting": {"payment_intent.processing", intentJSON("pi_1", "processing"), made("payment_intent.processing", func(n *psp.Notification) {
@@ -113,13 +117,14 @@ func TestRefundEvents(t *testing.T) {
 		"failed":    {"refund.failed", refundJSON("r1", "failed"), psp.EventRefundFailed},
 		"cancelled": {"refund.updated", refundJSON("r1", "canceled"), psp.EventRefundFailed},
 		"under way": {"refund.created", refundJSON("r1", "pending"), psp.EventRefundPending},
+		"sent back": {"refund.updated", refundJSON("r1", "requires_action"), psp.EventRefundReopened},
 		// An endpoint with an API version before 2024-10-28 gets charge.refund.updated instead of the refund.* events.
 		"failed, an older endpoint": {"charge.refund.updated", refundJSON("r1", "failed"), psp.EventRefundFailed},
 		"later, an older endpoint":  {"charge.refund.updated", refundJSON("r1", "succeeded"), psp.EventRefundPartial},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newServer(t, map[string][]told{reads: {intent("succeeded")}, readsRefund: {refund("succeeded")}})
+			s := newServer(t, map[string][]told{reads: {intent("succeeded")}, readsRefund: {{status: 200, body: test.object}}})
 			n := notified(t, s.provider, event(test.kind, test.object))
 			require.Equal(t, test.event, n.Event)
 			require.Equal(t, ours, n.Mark)
@@ -146,16 +151,16 @@ func TestOldEndpointReportsEachRefund(t *testing.T) {
 		Event: psp.EventRefundPending, Key: "webhook:stripe:re_1:pending", Number: first, Mark: ours, TradeNo: "pi_1",
 		RefundID: "r3", RefundTradeNo: "re_1", Refunded: usd(300), Code: "charge.refunded",
 	}}, n.More)
-	require.Equal(t, psp.EventOther, deliver("2022-11-15", "{}").Event)
+	require.Empty(t, deliver("2022-11-15", "{}").Number)
 	require.Equal(t, psp.EventOther, deliver("2024-10-28.acacia", metadata).Event)
 }
 
 func TestRefundEventIsCheckedAtStripe(t *testing.T) {
 	t.Parallel()
-	foreign := intent("succeeded")
-	foreign.body = strings.Replace(foreign.body, first, "42", 1)
-	for want, payment := range map[psp.Event]told{psp.EventOther: foreign, psp.EventRefundFailed: intent("succeeded")} {
-		s := newServer(t, map[string][]told{reads: {payment}, readsRefund: {refund("failed")}})
+	for status, want := range map[string]psp.Event{
+		"failed": psp.EventRefundFailed, "requires_action": psp.EventRefundReopened,
+	} {
+		s := newServer(t, map[string][]told{reads: {intent("succeeded")}, readsRefund: {refund(status)}})
 		require.Equal(t, want, notified(t, s.provider, event("refund.created", refundJSON("r1", "succeeded"))).Event)
 	}
 }
@@ -180,26 +185,25 @@ func TestRefundMadeInTheDashboard(t *testing.T) {
 	foreign := told{http.StatusOK, `{"id":"pi_1","object":"payment_intent","metadata":{"order_id":"7"}}`, false}
 	failed := psp.Notification{
 		Event: psp.EventRefundFailed, Key: "webhook:stripe:evt_1", Number: first, Mark: ours, TradeNo: "pi_1", RefundID: "re_1", RefundTradeNo: "re_1",
-		Refunded: usd(300), Code: "expired_or_canceled_card",
+		Money: usd(1000), Refunded: usd(300), Code: "expired_or_canceled_card",
 	}
 	made := failed
 	made.Event, made.Code = psp.EventRefundPartial, "refund.created"
 	pending := made
-	pending.Event, pending.Key = psp.EventRefundPending, "webhook:stripe:re_1:pending"
-	other := func(code string) psp.Notification {
-		return psp.Notification{Event: psp.EventOther, Key: "webhook:stripe:evt_1", Code: code}
-	}
+	pending.Event = psp.EventRefundPending
+	unmarked := failed
+	unmarked.Number, unmarked.Mark, unmarked.Money = "", psp.Mark{}, money.Money{}
 	for name, test := range map[string]struct {
 		kind, status string
 		intent       told
 		want         psp.Notification
 		asks         int
 	}{
-		"made":            {"refund.created", "succeeded", intent("succeeded"), made, 2},
-		"under way":       {"refund.created", "pending", intent("succeeded"), pending, 1},
-		"failed":          {"refund.failed", "failed", intent("succeeded"), failed, 1},
-		"of another shop": {"refund.failed", "failed", foreign, other("refund.failed"), 1},
-		"nobody knows":    {"refund.failed", "failed", problem(http.StatusInternalServerError, "api_error", ""), psp.Notification{}, 1},
+		"made":             {"refund.created", "succeeded", intent("succeeded"), made, 2},
+		"under way":        {"refund.created", "pending", intent("succeeded"), pending, 2},
+		"failed":           {"refund.failed", "failed", intent("succeeded"), failed, 1},
+		"without our mark": {"refund.failed", "failed", foreign, unmarked, 1},
+		"nobody knows":     {"refund.failed", "failed", problem(http.StatusInternalServerError, "api_error", ""), psp.Notification{}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -31,7 +31,7 @@ func TestCloseLeavesBankDebitAlone(t *testing.T) {
 		// must work with both.
 		trades := simulator.Trades()
 		for _, known.TradeNo = range []string{known.TradeNo, trades[len(trades)-1].TradeNo} {
-			result = provider.Query(t.Context(), known)
+			result := provider.Query(t.Context(), known)
 			require.Equal(t, afterFailure, result.Verdict)
 			require.False(t, result.Debiting)
 		}
@@ -70,7 +70,7 @@ func TestRefundKeyIsSpentOnlyWhenStored(t *testing.T) {
 	t.Parallel()
 	provider, simulator, _ := setup(t, nil)
 	provider.Charge(t.Context(), order("order-1", 1000))
-	send := func(reference, fault string) psp.Result {
+	send := func(reference, fault string) psp.RefundResult {
 		require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "refund", Fault: fault, Code: "balance_insufficient"}))
 		return provider.Refund(t.Context(), refundOf(reference, 300))
 	}

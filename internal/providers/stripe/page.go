@@ -22,12 +22,12 @@ const (
 )
 
 // openPage creates a Checkout Session, or finds the existing one.
-func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	params, err := pageParams(request, clock.Now())
 	if err != nil {
-		return psp.Result{Verdict: psp.Transient, Err: err}
+		return psp.Response{Verdict: psp.Transient, Err: err}.ForCharge()
 	}
-	return p.createOrFind(ctx, request, func(key *string) (psp.Result, error) {
+	return p.createOrFind(ctx, request, func(key *string) (psp.ChargeResult, error) {
 		params.IdempotencyKey = key
 		page, err := createWithVariants(func(name string) (*sdk.CheckoutSession, error) {
 			params.LineItems[0].PriceData.ProductData.Name = sdk.String(name)
@@ -35,7 +35,7 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 		}, productNames(request)...)
 		switch {
 		case err != nil:
-			return psp.Result{}, err
+			return psp.ChargeResult{}, err
 		case replayed(page.LastResponse):
 			return p.readPage(ctx, page.ID), nil
 		}
@@ -91,7 +91,7 @@ func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionC
 
 // readPage reads a session with its intent, which exists once the buyer has tried to pay
 // (docs.stripe.com/api/checkout/sessions/object).
-func (p *Provider) readPage(ctx context.Context, id string) psp.Result {
+func (p *Provider) readPage(ctx context.Context, id string) psp.ChargeResult {
 	params := &sdk.CheckoutSessionRetrieveParams{}
 	params.AddExpand("payment_intent.latest_charge")
 	page, err := p.client.V1CheckoutSessions.Retrieve(ctx, id, params)
@@ -102,13 +102,15 @@ func (p *Provider) readPage(ctx context.Context, id string) psp.Result {
 	if err != nil {
 		return classifyError(querying, err)
 	}
-	return classifyPage(page)
+	return p.addDispute(ctx, classifyPage(page), page.PaymentIntent)
 }
 
 // classifyPage maps a session's status to an outcome. An open session lets the buyer try further cards; a
 // complete one does not.
-func classifyPage(page *sdk.CheckoutSession) psp.Result {
-	result := psp.Result{TradeNo: page.ID, Code: string(page.Status), RequestID: requestID(page.LastResponse)}
+func classifyPage(page *sdk.CheckoutSession) psp.ChargeResult {
+	result := psp.Response{
+		TradeNo: page.ID, Code: string(page.Status), RequestID: requestID(page.LastResponse),
+	}.ForCharge()
 	_, result.Mark, _ = readOwner(page.Metadata)
 	switch {
 	case page.Status == sdk.CheckoutSessionStatusOpen:
@@ -135,7 +137,7 @@ func classifyPage(page *sdk.CheckoutSession) psp.Result {
 
 // queryPage reads a charge's Checkout Session. If the session's ID is unknown, it searches by the intent's ID. If that
 // is unknown too, it searches the sessions that were created around the time of the charge.
-func (p *Provider) queryPage(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) queryPage(ctx context.Context, trade psp.Trade) psp.ChargeResult {
 	if strings.HasPrefix(trade.TradeNo, pagePrefix) {
 		return p.readPage(ctx, trade.TradeNo)
 	}
@@ -148,9 +150,9 @@ func (p *Provider) queryPage(ctx context.Context, trade psp.Trade) psp.Result {
 		if err != nil {
 			return classifyError(querying, err)
 		}
-		if number, _, ours := readOwner(page.Metadata); ours && number == trade.Number {
+		if number, _, ours := readOwner(page.Metadata); trade.TradeNo != "" || ours && number == trade.Number {
 			return p.readPage(ctx, page.ID)
 		}
 	}
-	return psp.Result{Verdict: psp.NotFound}
+	return psp.Response{Verdict: psp.NotFound}.ForCharge()
 }

@@ -3,7 +3,6 @@ package stripe
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -19,7 +18,7 @@ import (
 // same, so Stripe returns the existing intent, if there is one. If resending is not possible, for example because the
 // key may have expired, Query looks through the list of intents. It avoids the search API, which may lag by an hour
 // (docs.stripe.com/api/payment_intents/search).
-func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.ChargeResult {
 	if isPage(trade) {
 		return p.queryPage(ctx, trade)
 	}
@@ -28,9 +27,7 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 	case err != nil:
 		return classifyError(querying, err)
 	case intent == nil:
-		return psp.Result{Verdict: psp.NotFound}
-	case !belongsTo(trade, intent):
-		return psp.Result{Err: fmt.Errorf("stripe: payment intent %s does not belong to charge %s", intent.ID, trade.Number)}
+		return psp.Response{Verdict: psp.NotFound}.ForCharge()
 	}
 	return p.resolveIntent(ctx, intent)
 }
@@ -84,24 +81,14 @@ func creationRange(trade psp.Trade) *sdk.RangeQueryParams {
 	return created
 }
 
-// belongsTo reports whether an intent's metadata names the charge. With a legacy reference, it has no charge ID in
-// its metadata, so only its order ID is compared. Several such attempts of an order can share an intent.
-func belongsTo(trade psp.Trade, intent *sdk.PaymentIntent) bool {
-	if trade.Mark.OrderID == "" && !isLegacyReference(trade.Number) { // a look-up by Stripe's ID; the caller checks the metadata
-		return true
-	}
-	ours := metadata(trade)
-	return intent.Metadata[metaOrder] == ours[metaOrder] && (intent.Metadata[metaCharge] == "" || intent.Metadata[metaCharge] == ours[metaCharge])
-}
-
 // resolveIntent returns an intent's outcome. It cancels a declined intent, to make the decline final. Otherwise a
 // browser that received the client_secret for 3-D Secure could still pay the intent.
-func (p *Provider) resolveIntent(ctx context.Context, intent *sdk.PaymentIntent) psp.Result {
+func (p *Provider) resolveIntent(ctx context.Context, intent *sdk.PaymentIntent) psp.ChargeResult {
 	result := classifyIntent(intent)
 	if result.Verdict == psp.Terminal && intent.Status != sdk.PaymentIntentStatusCanceled {
 		return p.cancelIntent(ctx, result)
 	}
-	return result
+	return p.addDispute(ctx, result, intent)
 }
 
 const pagePrefix = "cs_"

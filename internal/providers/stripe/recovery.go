@@ -17,7 +17,7 @@ import (
 var (
 	_ psp.EventLister   = (*Provider)(nil)
 	_ psp.DisputeReader = (*Provider)(nil)
-	_ psp.DisputeLister = (*Provider)(nil)
+	_ psp.ReturnLister  = (*Provider)(nil)
 	_ psp.RefundLister  = (*Provider)(nil)
 )
 
@@ -31,17 +31,16 @@ const (
 	listLag = 30 * time.Second
 )
 
-// disputeEventTypes are the events that report a dispute or warn of one.
-var disputeEventTypes = []sdk.EventType{
-	sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeClosed, sdk.EventTypeChargeDisputeFundsWithdrawn,
-	sdk.EventTypeChargeDisputeFundsReinstated, sdk.EventTypeRadarEarlyFraudWarningCreated,
+// returnEvents are the events that report a refund or a dispute, or warn of one.
+var returnEvents = []sdk.EventType{
+	sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed, sdk.EventTypeChargeRefunded,
+	sdk.EventTypeChargeRefundUpdated, sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeClosed,
+	sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeFundsReinstated,
+	sdk.EventTypeRadarEarlyFraudWarningCreated,
 }
 
 // moneyEvents are the events that report a payment, a refund or a dispute.
-var moneyEvents = append([]sdk.EventType{
-	sdk.EventTypePaymentIntentSucceeded, sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed,
-	sdk.EventTypeChargeRefunded, sdk.EventTypeChargeRefundUpdated,
-}, disputeEventTypes...)
+var moneyEvents = append([]sdk.EventType{sdk.EventTypePaymentIntentSucceeded}, returnEvents...)
 
 // ListEvents implements psp.EventLister. Stripe keeps events for only 30 days, and a restricted key may lack the
 // permission to read them. In either case, ListEvents falls back to listing the payments and refunds themselves.

@@ -119,6 +119,7 @@ func TestObjectsAreListedWithoutPermissionToReadEvents(t *testing.T) {
 		"GET /v1/events": {problem(http.StatusForbidden, "invalid_request_error", "")},
 		lists:            {list(intentJSON("pi_2", "canceled"), intentJSON("pi_1", "succeeded"))},
 		listsRef:         {list(refundJSON("r1", "failed"), refundJSON("r0", "unreadable"))},
+		readsRefund:      {{http.StatusOK, refundJSON("r0", "unreadable"), false}},
 		reads:            {intent("succeeded")},
 	})
 	found, err := listEvents(t, s.provider)

@@ -19,23 +19,23 @@ const maxReason = 500
 
 // Refund implements psp.Provider. Stripe distinguishes a retry from a second refund only by the
 // idempotency key, so a refund reference is always sent with the same key.
-func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
 	amount, err := units(request.Money)
 	if err = cmp.Or(validateMoney(request.Money), err); err != nil {
-		return psp.Result{Verdict: psp.Transient, Err: err}
+		return psp.Response{Verdict: psp.Transient, Err: err}.ForRefund()
 	}
 	intentID, failure := p.findPaidIntent(ctx, request.Trade)
 	if failure != nil {
-		return markRetryable(*failure)
+		return markRetryable(failure.ForCharge()).ForRefund()
 	}
 	request.Trade.TradeNo = intentID
 	refund, err := p.client.V1Refunds.Create(ctx, refundParams(request, amount))
 	if err != nil {
-		return p.resolveRefundError(ctx, request, classifyError(refunding, err))
+		return p.resolveRefundError(ctx, request, classifyError(refunding, err).ForRefund())
 	}
 	if replayed(refund.LastResponse) { // the refund may have failed since
 		if refund, err = p.client.V1Refunds.Retrieve(ctx, refund.ID, nil); err != nil {
-			return classifyError(querying, err)
+			return classifyError(querying, err).ForRefund()
 		}
 	}
 	return classifyRefund(refund, request)
@@ -43,7 +43,9 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 
 // resolveRefundError handles a failed refund call. It queries the refund if an earlier request for the
 // same refund may have caused the error.
-func (p *Provider) resolveRefundError(ctx context.Context, request psp.RefundRequest, failure psp.Result) psp.Result {
+func (p *Provider) resolveRefundError(
+	ctx context.Context, request psp.RefundRequest, failure psp.RefundResult,
+) psp.RefundResult {
 	if failure.Code != codeAlreadyRefunded && failure.Code != codeIdempotency {
 		return failure
 	}
@@ -83,7 +85,7 @@ func cut(text string, most int) string {
 }
 
 // findPaidIntent returns the id of the intent that paid the charge.
-func (p *Provider) findPaidIntent(ctx context.Context, trade psp.Trade) (string, *psp.Result) {
+func (p *Provider) findPaidIntent(ctx context.Context, trade psp.Trade) (string, *psp.Response) {
 	if trade.TradeNo != "" && !strings.HasPrefix(trade.TradeNo, pagePrefix) {
 		return trade.TradeNo, nil
 	}
@@ -91,7 +93,7 @@ func (p *Provider) findPaidIntent(ctx context.Context, trade psp.Trade) (string,
 	if payment.Verdict == psp.Succeeded {
 		return payment.TradeNo, nil
 	}
-	return "", &psp.Result{
+	return "", &psp.Response{
 		Code: payment.Code, RetryAfter: payment.RetryAfter,
 		Err: cmp.Or(payment.Err, errors.New("stripe: no paid payment intent was found for charge "+trade.Number)),
 	}
@@ -100,16 +102,16 @@ func (p *Provider) findPaidIntent(ctx context.Context, trade psp.Trade) (string,
 // QueryRefund implements psp.Provider. It finds the refund by Stripe's ID if that is known, and otherwise by our
 // reference. Several refunds can match, because earlier versions of payonce reused references. In that case it prefers
 // a refund that has not failed.
-func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
 	intentID, failure := p.findPaidIntent(ctx, request.Trade)
 	if failure != nil {
-		return *failure
+		return failure.ForRefund()
 	}
 	refunds, err := p.listRefunds(ctx, intentID)
 	if err != nil {
-		return classifyError(querying, err)
+		return classifyError(querying, err).ForRefund()
 	}
-	result := psp.Result{Verdict: psp.NotFound}
+	result := psp.Response{Verdict: psp.NotFound}.ForRefund()
 	for _, refund := range refunds {
 		if refund.ID == request.TradeNo || refund.ID == request.RefundID {
 			return classifyRefund(refund, request)
@@ -137,11 +139,15 @@ func (p *Provider) listRefunds(ctx context.Context, intentID string) ([]*sdk.Ref
 }
 
 // classifyRefund maps a refund's status to an outcome (docs.stripe.com/api/refunds/object).
-func classifyRefund(refund *sdk.Refund, request psp.RefundRequest) psp.Result {
-	result := psp.Result{TradeNo: refund.ID, Code: string(refund.Status), RequestID: requestID(refund.LastResponse)}
+func classifyRefund(refund *sdk.Refund, request psp.RefundRequest) psp.RefundResult {
+	result := psp.Response{
+		TradeNo: refund.ID, Code: string(refund.Status), RequestID: requestID(refund.LastResponse),
+	}.ForRefund()
 	switch refund.Status {
 	case sdk.RefundStatusSucceeded:
-		result = paid(result, refund.Amount, string(refund.Currency))
+		if result.Paid, result.Err = minor(refund.Amount, string(refund.Currency)); result.Err == nil {
+			result.Verdict = psp.Succeeded
+		}
 	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
 		result.Verdict = psp.Pending
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:

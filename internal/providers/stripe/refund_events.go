@@ -13,25 +13,23 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// parseRefund reports the state of a refund. Whether the refund is ours is decided by its intent's metadata. The
-// refund's own metadata proves nothing, because other systems on the account may use the same keys.
+// parseRefund reports the present state of a refund, because events arrive in any order. Only a failure is final, so
+// any other refund is read again.
 func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, object json.RawMessage) (psp.Notification, error) {
 	refund := &sdk.Refund{}
 	if err := json.Unmarshal(object, refund); err != nil {
 		return ignored, fmt.Errorf("read the refund: %w", err)
 	}
-	n := ignored
-	if ours, err := p.ownerOf(ctx, refund.PaymentIntent, &n); err != nil || !ours {
+	n, _, err := p.identifyPayment(ctx, ignored, refund.PaymentIntent)
+	if err != nil || n.TradeNo == "" {
 		return ignored, err
 	}
-	// A failed refund is final, but a successful one may have failed since the event was
-	// written, so it is read again.
-	if refund.Status == sdk.RefundStatusSucceeded {
+	if refund.Status != sdk.RefundStatusFailed && refund.Status != sdk.RefundStatusCanceled {
 		current, err := readOnce(ctx, "refund "+refund.ID, func() (*sdk.Refund, error) { return p.client.V1Refunds.Retrieve(ctx, refund.ID, nil) })
 		switch {
-		case err == nil && !isOpenRefund(current):
+		case err == nil:
 			refund = current
-		case err != nil && !hasStatus(err, http.StatusNotFound):
+		case !hasStatus(err, http.StatusNotFound):
 			return ignored, lookupError("refund "+refund.ID, err)
 		}
 	}
@@ -46,15 +44,19 @@ func (p *Provider) parseRefundedCharge(ctx context.Context, ignored psp.Notifica
 	if err := json.Unmarshal(object, &charge); err != nil {
 		return ignored, fmt.Errorf("read the charge: %w", err)
 	}
-	number, mark, ours := readOwner(charge.Metadata)
-	if !ours || charge.PaymentIntent == nil {
+	if charge.PaymentIntent == nil {
 		return ignored, nil
 	}
-	reports, err := p.reportRefunds(ctx, psp.Notification{
-		Code: ignored.Code, Number: number, Mark: mark, TradeNo: charge.PaymentIntent.ID, PaidAt: addChargeDetails(psp.Result{}, &charge).PaidAt,
-	})
-	if err != nil || len(reports) == 0 {
-		return ignored, err
+	payment := identify(psp.Notification{Code: ignored.Code}, charge.PaymentIntent.ID, charge.Metadata)
+	payment.PaidAt = addChargeDetails(psp.ChargeResult{}, &charge).PaidAt
+	if charge.Status == sdk.ChargeStatusSucceeded && charge.AmountCaptured > 0 {
+		payment.Money = paid(psp.ChargeResult{}, charge.AmountCaptured, string(charge.Currency)).Paid
+	}
+	reports, err := p.reportRefunds(ctx, payment)
+	if err != nil {
+		return payment, err
+	} else if len(reports) == 0 {
+		return ignored, nil
 	}
 	reports[0].More = reports[1:]
 	return reports[0], nil
@@ -87,10 +89,6 @@ func (p *Provider) reportRefunds(ctx context.Context, payment psp.Notification) 
 	return reports, nil
 }
 
-func isOpenRefund(refund *sdk.Refund) bool {
-	return refund.Status == sdk.RefundStatusPending || refund.Status == sdk.RefundStatusRequiresAction
-}
-
 // reportRefund fills in n, which already identifies the charge, with a refund's details. A refund made in the
 // dashboard has no merchant reference, so Stripe's ID identifies it.
 func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, error) {
@@ -99,17 +97,17 @@ func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, err
 		n.Event = psp.EventRefundPartial
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))
+	case sdk.RefundStatusRequiresAction: // It can follow a success (docs.stripe.com/refunds).
+		n.Event = psp.EventRefundReopened
 	default:
 		// A status that Stripe adds later counts as pending too. Its amount then cannot be refunded again, the
 		// payment's other refunds are still reported, and refund_stuck opens if the status lasts.
-		//
-		// Add ":pending" to the de-duplication key. An earlier version of payonce ignored pending refunds, but may have
-		// recorded their events as seen under the key without this suffix. Under that key, this event would be dropped
-		// as a duplicate.
-		n.Event, n.Key = psp.EventRefundPending, "webhook:stripe:"+refund.ID+":pending"
+		n.Event = psp.EventRefundPending
 	}
 	n.RefundID, n.RefundTradeNo = refund.ID, refund.ID
-	if refund.Metadata[metaOrder] == n.Mark.OrderID {
+	// Other systems on the account may use the same metadata keys, so the refund must name the payment's order, if
+	// that is known.
+	if order := refund.Metadata[metaOrder]; order != "" && order == cmp.Or(n.Mark.OrderID, order) {
 		n.RefundID = cmp.Or(refund.Metadata[metaRefund], refund.ID)
 	}
 	if n.RefundID == refund.ID && refund.Created > 0 {

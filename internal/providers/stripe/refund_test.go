@@ -77,7 +77,7 @@ func TestRefundStates(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newServer(t, map[string][]told{refunds: {test.answer}, listsRef: {list(refundJSON("r0", "succeeded"), test.answer.body)}})
-			for _, result := range []psp.Result{
+			for _, result := range []psp.RefundResult{
 				s.provider.Refund(t.Context(), withTrade(refundOf("r1", 300), "pi_1")),
 				s.provider.QueryRefund(t.Context(), withTrade(refundOf("r1", 300), "pi_1")),
 			} {

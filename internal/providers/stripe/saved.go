@@ -88,7 +88,7 @@ var savedCard = regexp.MustCompile(`(?i)payment[ _]?method|card|source|customer|
 //   - setup_future_usage, if the error message mentions it. This happens when Stripe Elements (the card form) tokenized
 //     the card with a different setupFutureUsage.
 //   - Otherwise the field with the card's token, or the payment method field if the request has no token.
-func explainRejection(result psp.Result, err error, fields map[string]string) psp.Result {
+func explainRejection(result psp.ChargeResult, err error, fields map[string]string) psp.ChargeResult {
 	var problem *sdk.Error
 	if !errors.As(err, &problem) {
 		return result
@@ -116,7 +116,7 @@ func explainRejection(result psp.Result, err error, fields map[string]string) ps
 // For an off-session charge, it also sets NeedsBuyer, which means that the card must not be retried without the buyer.
 // NeedsBuyer stays false if the decline may be temporary (isPassing) and the advice is empty or try_again_later. An
 // on-session charge never gets NeedsBuyer, because its buyer is present and can enter another card.
-func addAdvice(result psp.Result, advice string, offSession, isPassing bool) psp.Result {
+func addAdvice(result psp.ChargeResult, advice string, offSession, isPassing bool) psp.ChargeResult {
 	if result.Verdict != psp.Terminal {
 		return result
 	}
@@ -143,7 +143,7 @@ func readAdvice(response *sdk.APIResponse) string {
 // restoreDecline adds the reason why a cancelled off-session intent was declined. It is needed if payonce cancelled a
 // declined intent, and crashed before it stored the decline. Cancelling clears the intent's last error, so the reason
 // is read from the intent's expanded charge object.
-func restoreDecline(result psp.Result, intent *sdk.PaymentIntent) psp.Result {
+func restoreDecline(result psp.ChargeResult, intent *sdk.PaymentIntent) psp.ChargeResult {
 	charge := intent.LatestCharge
 	if !wasOffSession(intent) || charge == nil || charge.Status != sdk.ChargeStatusFailed || charge.Outcome == nil {
 		return result

@@ -100,14 +100,14 @@ func description(request psp.ChargeRequest) string {
 
 // Charge implements psp.Provider by requesting a hosted payment page. It returns Succeeded only if the order
 // was already paid. The caller must compare Paid with the order's amount.
-func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	if err := p.Validate(request); err != nil {
 		// 2C2P would always reject this request, so it is not sent.
-		return psp.Result{Verdict: psp.Terminal, Message: err.Error(), Err: err}
+		return psp.Response{Verdict: psp.Terminal, Message: err.Error(), Err: err}.ForCharge()
 	}
 	amount, err := orderAmount(request.Money)
 	if err != nil {
-		return psp.Result{Verdict: psp.Transient, Err: err}
+		return psp.Response{Verdict: psp.Transient, Err: err}.ForCharge()
 	}
 	asked := p.tokenRequest(request, amount)
 	reported, err := p.requestToken(ctx, asked)
@@ -129,11 +129,14 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 		return result.Blame(blamedFields[reported.RespCode])
 	}
 	if reported.WebPaymentURL == "" {
-		return psp.Result{Code: reported.RespCode, Err: errors.New("2c2p: the response names no payment page")}
+		return psp.Response{
+			Code: reported.RespCode, Err: errors.New("2c2p: the response names no payment page"),
+		}.ForCharge()
 	}
-	return psp.Result{
-		Verdict: psp.Pending, Code: reported.RespCode, PayableUntil: payableUntil(request.ExpiresAt, asked[claimExpiry] != nil),
-		Next: map[string]string{"payment_url": reported.WebPaymentURL, "payment_token": reported.PaymentToken},
+	return psp.ChargeResult{
+		Response:     psp.Response{Verdict: psp.Pending, Code: reported.RespCode},
+		PayableUntil: payableUntil(request.ExpiresAt, asked[claimExpiry] != nil),
+		Next:         map[string]string{"payment_url": reported.WebPaymentURL, "payment_token": reported.PaymentToken},
 	}
 }
 
@@ -189,10 +192,17 @@ func (p *Provider) tokenRequest(request psp.ChargeRequest, amount string) jwt.Ma
 // resolveUsedInvoice queries an invoice after 2C2P has rejected its invoiceNo as already used. If the query finds no
 // payment or a failed one, an earlier request must have used the invoiceNo with other parameters. The result then asks
 // the caller for a new invoiceNo. Otherwise it is the query's result.
-func (p *Provider) resolveUsedInvoice(ctx context.Context, request psp.ChargeRequest, rejection message) psp.Result {
+func (p *Provider) resolveUsedInvoice(
+	ctx context.Context, request psp.ChargeRequest, rejection message,
+) psp.ChargeResult {
 	result := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if result.Verdict == psp.NotFound || result.Verdict == psp.Terminal {
-		return psp.Result{Verdict: psp.Transient, Spent: true, InUse: true, Code: rejection.RespCode, Message: rejection.RespDesc}
+		return psp.ChargeResult{
+			Response: psp.Response{
+				Verdict: psp.Transient, Spent: true, Code: rejection.RespCode, Message: rejection.RespDesc,
+			},
+			InUse: true,
+		}
 	}
 	return result
 }

@@ -2,7 +2,6 @@ package twoctwop
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -50,9 +49,6 @@ var pageEnded = []string{codeCancelled, codeExpired, "9020"}
 
 // blamedFields maps rejections of a payment token request to the request field that they are about.
 var blamedFields = map[string]string{"9009": "amount", "9010": "currency", "9058": "method"}
-
-// lowBalance lists the codes that reject a refund until the merchant's balance suffices.
-var lowBalance = []string{"46", "48"}
 
 // outcomes holds what a code means in each kind of response:
 //   - token: the response to a payment token request.
@@ -348,8 +344,8 @@ const (
 
 // classifyCode returns the outcome of a code. A rejected refund query proves nothing, unless it says that the
 // payment does not exist.
-func classifyCode(op operation, code, description string) psp.Result {
-	result := psp.Result{Code: code, Message: description}
+func classifyCode(op operation, code, description string) psp.ChargeResult {
+	result := psp.Response{Code: code, Message: description}.ForCharge()
 	known := codes[code]
 	switch op {
 	case charging:
@@ -358,8 +354,7 @@ func classifyCode(op operation, code, description string) psp.Result {
 		result.Verdict = known.payment
 	case refunding:
 		result.Verdict = known.refund
-		result.Again = slices.Contains(lowBalance, code)
-		result.Spent = result.Verdict == psp.Terminal && !result.Again // its idempotencyID may replay the rejection
+		result.Spent = result.Verdict == psp.Terminal // its idempotencyID replays the rejection
 	case askingRefund:
 		if code == resultNoTransaction {
 			result.Verdict = psp.NotFound
@@ -369,16 +364,16 @@ func classifyCode(op operation, code, description string) psp.Result {
 }
 
 // failed classifies a call that got no usable response.
-func failed(op operation, err error) psp.Result {
+func failed(op operation, err error) psp.ChargeResult {
 	var unsigned *errUnsigned
 	var status statusError
 	switch {
 	case errors.Is(err, psp.ErrUnsent) && (op == charging || op == refunding):
-		return psp.Result{Verdict: psp.Transient, Err: err, Message: "2C2P could not be reached"}
+		return psp.Response{Verdict: psp.Transient, Err: err, Message: "2C2P could not be reached"}.ForCharge()
 	case errors.As(err, &unsigned):
-		return psp.Result{Code: unsigned.code, Message: unsigned.description, Err: err}
+		return psp.Response{Code: unsigned.code, Message: unsigned.description, Err: err}.ForCharge()
 	case errors.As(err, &status):
-		return psp.Result{RetryAfter: status.retryAfter, Err: err}
+		return psp.Response{RetryAfter: status.retryAfter, Err: err}.ForCharge()
 	}
-	return psp.Result{Err: err}
+	return psp.Response{Err: err}.ForCharge()
 }

@@ -29,12 +29,11 @@ func TestClassified(t *testing.T) {
 	}
 }
 
-// A refund that is rejected for a low balance may be resent under the same
-// reference.
-func TestRejectedForNow(t *testing.T) {
+// 2C2P repeats its rejection of a reference, even if only the balance was too low.
+func TestRejectionSpendsTheReference(t *testing.T) {
 	t.Parallel()
-	for code, again := range map[string]bool{"46": true, "48": true, "44": false, "00": false} {
-		require.Equal(t, again, classifyCode(refunding, code, "").Again, code)
+	for code, spent := range map[string]bool{"46": true, "48": true, "44": true, "00": false} {
+		require.Equal(t, spent, classifyCode(refunding, code, "").Spent, code)
 	}
 }
 

@@ -50,6 +50,7 @@ var Descriptor = psp.Descriptor{
 		psp.RefundInsufficientBalance: {"46", "48"},
 		psp.RefundTooLate:             {"54"},
 		psp.RefundAlreadyMade:         {"49"},
+		psp.RefundDisputed:            {codeChargeback},
 		psp.RefundTooLarge:            {"30", "40", "47"},
 		psp.RefundFullOnly:            {"43"},
 		psp.RefundNotAllowed:          {"12", "21", "41", "44"},

@@ -155,6 +155,9 @@ func (p *Provider) refundEvent(ctx context.Context, sealed string) (psp.Notifica
 		return psp.Notification{}, lookupError(err, payment.RespCode)
 	}
 	n.Mark = psp.ParseMark(payment.UserDefined2)
+	if amount, err := payment.money(); err == nil && codes[payment.RespCode].payment == psp.Succeeded {
+		n.Money, n.OtherMoney = amount, payment.fxMoney()
+	}
 	// The refund webhook has no currency, so the payment's currency is used.
 	if n.Refunded, err = reported.Amount.money(payment.CurrencyCode); err != nil {
 		return psp.Notification{}, err
@@ -169,8 +172,8 @@ func lookupError(err error, code string) error {
 	return fmt.Errorf("%w: %w", psp.ErrLookupFailed, cmp.Or(err, errors.New("2c2p: responded with code "+code)))
 }
 
-// refundOf returns our reference for the refund in a webhook. The webhook identifies the refund only by 2C2P's ID. A
-// refund made in 2C2P's portal has no reference of ours, so 2C2P's ID is returned instead.
+// refundOf returns our reference for the refund in a webhook. The webhook identifies the refund only by 2C2P's ID. The
+// result is empty if the list has no reference either.
 func (p *Provider) refundOf(ctx context.Context, reported outcome, payment message) (string, error) {
 	over, err := payment.money()
 	if err != nil {
@@ -189,7 +192,7 @@ func (p *Provider) refundOf(ctx context.Context, reported outcome, payment messa
 			return made.UserDefined1, nil
 		}
 	}
-	return reported.RefundReferenceNo, nil
+	return "", nil
 }
 
 // Acknowledge implements psp.Provider. 2C2P does not document what the response to a webhook must contain, so this is

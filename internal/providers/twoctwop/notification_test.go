@@ -145,7 +145,7 @@ func TestRefundNotifications(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, psp.Notification{
 		Event: psp.EventRefundPartial, Key: "webhook:2c2p:order1:" + begun.TradeNo + ":RF", Number: "order1", RefundID: "r1", Refunded: sgd(300), Code: "RF",
-		Mark: ours, RefundTradeNo: begun.TradeNo,
+		Mark: ours, RefundTradeNo: begun.TradeNo, Money: sgd(1000),
 	}, n)
 	_, err = parse(t, provider, body[:len(body)-4])
 	require.ErrorContains(t, err, "does not verify")

@@ -38,7 +38,8 @@ func (p *Provider) inquire(ctx context.Context, invoiceNo string) (message, erro
 
 // Query implements psp.Provider. A decline is final only once the page has expired, because until then the buyer
 // can try another card on it.
-func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.ChargeResult {
+	queriedAt := clock.Now()
 	payment, err := p.inquire(ctx, trade.Number)
 	if err != nil {
 		return failed(asking, err)
@@ -51,6 +52,12 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 		return reportMismatch(result, payment, trade)
 	case result.Verdict == psp.Succeeded:
 		result.PaidAt, result.Refunded = p.paymentTime(payment), payment.RespCode == codeRefunded
+		if amount, err := payment.money(); err == nil && isDispute(eventOf(payment.RespCode)) {
+			result.Dispute = &psp.Notification{
+				Event: eventOf(payment.RespCode), DisputeID: result.TradeNo, Disputed: amount, Reason: payment.RespDesc,
+				ReportedAt: queriedAt,
+			}
+		}
 		return addPaidAmount(result, payment, trade)
 	case result.Verdict == psp.Terminal && !slices.Contains(pageEnded, payment.RespCode) && !pageExpired(trade):
 		result.Verdict, result.TradeNo = psp.Pending, "" // the next card gets another tranRef
@@ -69,8 +76,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 // Close implements psp.Provider. 2C2P has discontinued its cancel call (api-cancel-transaction), so a charge counts as
 // closed only once its page has expired. If the buyer has begun a payment, such as one at a counter, the charge stays
 // open until 2C2P reports the outcome.
-func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
-	result := p.Query(ctx, trade)
+func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.CloseResult {
+	result := p.Query(ctx, trade).ForClose()
 	switch {
 	case result.Verdict == psp.NotFound && pageExpired(trade):
 		result.Verdict = psp.Terminal
@@ -107,7 +114,7 @@ func (p *Provider) paymentTime(payment message) time.Time {
 // reportMismatch builds the result for a payment that was not made as requested. The caller opens a case only if the
 // paid amount differs from the order's. To force a case, reportMismatch reports zero if 2C2P's amount equals the
 // order's or is unreadable.
-func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Result {
+func reportMismatch(result psp.ChargeResult, payment message, trade psp.Trade) psp.ChargeResult {
 	result.Verdict, result.Paid = psp.Succeeded, money.Money{Currency: trade.Money.Currency}
 	if amount, err := payment.money(); err == nil && amount != trade.Money {
 		result.Paid = amount
@@ -117,7 +124,7 @@ func reportMismatch(result psp.Result, payment message, trade psp.Trade) psp.Res
 
 // addPaidAmount sets the paid amount. With multi-currency pricing, 2C2P reports two amounts, and the one that equals
 // the order's is preferred. An unreadable amount leaves the charge in doubt.
-func addPaidAmount(result psp.Result, payment message, trade psp.Trade) psp.Result {
+func addPaidAmount(result psp.ChargeResult, payment message, trade psp.Trade) psp.ChargeResult {
 	amount, err := payment.money()
 	if trade.Money.Amount > 0 && payment.fxMoney() == trade.Money {
 		amount, err = trade.Money, nil

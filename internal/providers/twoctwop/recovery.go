@@ -21,7 +21,7 @@ func (p *Provider) ListRefunds(ctx context.Context, trade psp.Trade) ([]psp.Noti
 		return nil, nil
 	}
 	request := psp.RefundRequest{Trade: trade, Money: trade.Money}
-	if failure := p.checkRefundCurrency(ctx, request); failure != nil {
+	if _, failure := p.inquireRefundable(ctx, trade); failure != nil {
 		return nil, failure.Err
 	}
 	query, err := actionOf(processRefundStatus, request, trade.Money)

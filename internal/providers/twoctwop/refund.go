@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
-	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -18,20 +16,24 @@ const maxRefundID = 100
 // maxNotifyURL is the length limit of a refund's notifyURL (developer.2c2p.com/docs/api-parameters-2).
 const maxNotifyURL = 250
 
-// Refund implements psp.Provider. Result.Paid is the refunded amount.
+// Refund implements psp.Provider.
 //
 // 2C2P refunds a payment only after settlement. Before that, the payment can only be voided in full
 // (payment-maintenance-how-it-works). If 2C2P rejects a full refund as too early, Refund therefore sends a void.
-func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
 	if len(request.RefundID) > maxRefundID {
-		return psp.Result{Verdict: psp.Terminal, Message: "the refund id is longer than the 100 characters that 2c2p takes"}
+		return psp.Response{
+			Verdict: psp.Terminal, Message: "the refund id is longer than the 100 characters that 2c2p takes",
+		}.ForRefund()
 	}
 	asked, err := actionOf(processRefund, request, request.Money)
 	if err != nil {
-		return psp.Result{Verdict: psp.Transient, Err: err}
+		return psp.Response{Verdict: psp.Transient, Err: err}.ForRefund()
 	}
-	if failure := p.checkRefundCurrency(ctx, request); failure != nil {
+	if payment, failure := p.inquireRefundable(ctx, request.Trade); failure != nil {
 		return *failure
+	} else if payment.RespCode == codeChargeback {
+		return psp.Response{Verdict: psp.Terminal, Code: payment.RespCode, Message: payment.RespDesc}.ForRefund()
 	}
 	asked.IdempotencyID, asked.UserDefined1 = request.RefundID, request.RefundID
 	if len(p.notifyURL) <= maxNotifyURL {
@@ -54,25 +56,25 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.Re
 	return p.sendRefund(ctx, asked, request)
 }
 
-// checkRefundCurrency rejects the refund of a payment that 2C2P converted to another currency. A refund request has no
-// currency field, and 2C2P does not document which of the two currencies it would assume.
-func (p *Provider) checkRefundCurrency(ctx context.Context, request psp.RefundRequest) *psp.Result {
-	payment, err := p.inquire(ctx, request.Trade.Number)
+// inquireRefundable queries a payment before a refund, and fails if 2C2P has converted it to another currency. A refund
+// request has no currency field, and 2C2P does not document which of the two currencies it would assume.
+func (p *Provider) inquireRefundable(ctx context.Context, trade psp.Trade) (message, *psp.RefundResult) {
+	payment, err := p.inquire(ctx, trade.Number)
 	if err == nil && payment.CurrencyCode == "" && payment.RespCode != codeNotFound {
 		err = fmt.Errorf("2c2p: the inquiry before a refund failed with code %s", payment.RespCode)
 	}
 	switch {
 	case err != nil:
-		failure := failed(asking, err)
+		failure := failed(asking, err).ForRefund()
 		failure.Verdict, failure.Code = psp.Transient, cmp.Or(failure.Code, payment.RespCode)
-		return &failure
-	case payment.CurrencyCode != "" && payment.CurrencyCode != request.Money.Currency:
-		return &psp.Result{
+		return payment, &failure
+	case payment.CurrencyCode != "" && payment.CurrencyCode != trade.Money.Currency:
+		return payment, new(psp.Response{
 			Verdict: psp.Terminal, Code: codeConverted,
 			Message: "2C2P converted this payment to " + payment.CurrencyCode + ", so payonce cannot refund it",
-		}
+		}.ForRefund())
 	}
-	return nil
+	return payment, nil
 }
 
 // actionOf builds a request to the payment maintenance API. For a refund, `over` is the amount to refund. For a status
@@ -84,20 +86,23 @@ func actionOf(kind string, request psp.RefundRequest, over money.Money) (action,
 
 // sendRefund sends a refund or void. It classifies the response by its code and, on success, by the resulting
 // status.
-func (p *Provider) sendRefund(ctx context.Context, asked action, request psp.RefundRequest) psp.Result {
+func (p *Provider) sendRefund(ctx context.Context, asked action, request psp.RefundRequest) psp.RefundResult {
 	reported, err := p.maintain(ctx, asked)
 	if err != nil {
-		return failed(refunding, err)
+		return failed(refunding, err).ForRefund()
 	}
-	result := classifyCode(refunding, reported.RespCode, reported.RespDesc)
+	result := classifyCode(refunding, reported.RespCode, reported.RespDesc).ForRefund()
 	if result.Verdict != psp.Succeeded {
+		result.TradeNo = reported.RefundReferenceNo
 		return result
 	}
 	return classifyRefundStatus(result, reported.Status, reported.RefundReferenceNo, request)
 }
 
 // classifyRefundStatus sets the result from the status of a refund or void. An unknown status leaves it in doubt.
-func classifyRefundStatus(result psp.Result, status, reference string, request psp.RefundRequest) psp.Result {
+func classifyRefundStatus(
+	result psp.RefundResult, status, reference string, request psp.RefundRequest,
+) psp.RefundResult {
 	result.Verdict, result.Code, result.TradeNo = statuses[status], status, reference
 	result.Ended = result.Verdict == psp.Terminal
 	result.Spent = result.Ended
@@ -110,16 +115,16 @@ func classifyRefundStatus(result psp.Result, status, reference string, request p
 // QueryRefund implements psp.Provider. It lists the invoice's refunds, and looks for our reference in their
 // userDefined1. A listed refund with the same amount and no reference could be ours, so in that case the result is in
 // doubt. NotFound means that no listed refund can be ours.
-func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
 	asked, err := actionOf(processRefundStatus, request, request.Trade.Money)
 	if err != nil {
-		return psp.Result{Err: err}
+		return psp.Response{Err: err}.ForRefund()
 	}
 	reported, err := p.maintain(ctx, asked)
 	if err != nil {
-		return failed(askingRefund, err)
+		return failed(askingRefund, err).ForRefund()
 	}
-	result := classifyCode(askingRefund, reported.RespCode, reported.RespDesc)
+	result := classifyCode(askingRefund, reported.RespCode, reported.RespDesc).ForRefund()
 	if reported.RespCode != resultSuccess {
 		return result
 	}
@@ -130,7 +135,8 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 		return classifyRefundStatus(result, reported.Status, reported.ReferenceNo, request)
 	}
 	for _, made := range reported.RefundList.Records {
-		if made.UserDefined1 == "" && p.couldBe(made, request) {
+		if made.UserDefined1 == "" && couldBe(made, request) {
+			result.Unnamed = true
 			result.Err = errors.New("2c2p: there is a refund of this amount, but without a number that says whose it is")
 			return result
 		}
@@ -155,7 +161,7 @@ func findRecord(records []record, request psp.RefundRequest) *record {
 }
 
 // classifyRecord classifies a listed refund, whose amount must match the request.
-func classifyRecord(result psp.Result, made record, request psp.RefundRequest) psp.Result {
+func classifyRecord(result psp.RefundResult, made record, request psp.RefundRequest) psp.RefundResult {
 	amount, err := made.Amount.money(request.Money.Currency)
 	if err == nil && amount != request.Money {
 		err = errors.New("2c2p: the refund is over another amount")
@@ -167,17 +173,8 @@ func classifyRecord(result psp.Result, made record, request psp.RefundRequest) p
 	return classifyRefundStatus(result, made.Status, made.ReferenceNo, request)
 }
 
-// unnamedRefundDoubt is how long a refund that 2C2P lists without a reference can keep our own refund in doubt. The
-// listed refund was probably made in 2C2P's portal, but it might be ours if the amounts are equal. After
-// unnamedRefundDoubt, we ignore the listed refund: by then it has appeared in the settlement file, so an operator
-// knows of it.
-const unnamedRefundDoubt = 72 * time.Hour
-
 // couldBe reports whether a listed refund might be the requested one.
-func (p *Provider) couldBe(made record, request psp.RefundRequest) bool {
-	if at, err := time.ParseInLocation(timeLayout, made.DateTime, p.zone); err == nil && clock.Now().Sub(at) > unnamedRefundDoubt {
-		return false
-	}
+func couldBe(made record, request psp.RefundRequest) bool {
 	amount, err := made.Amount.money(request.Money.Currency)
 	return err != nil || (amount == request.Money && statuses[made.Status] != psp.Terminal)
 }

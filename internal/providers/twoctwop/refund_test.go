@@ -102,7 +102,7 @@ func TestQueryRefundReadsTheList(t *testing.T) {
 		entry("what", "RF", "r1"):  psp.InDoubt,
 		entry("3.00", "RF", "r2"):  psp.NotFound,
 		entry("3.00", "RF", ""):    psp.InDoubt,
-		`<refund amount="3.00" status="RF" dateTime="20200102030405"/>`: psp.NotFound,
+		`<refund amount="3.00" status="RF" dateTime="20200102030405"/>`: psp.InDoubt,
 		entry("3.00", "RR", ""):                                psp.NotFound,
 		entry("4.00", "RF", ""):                                psp.NotFound,
 		entry("what", "RF", ""):                                psp.InDoubt,

@@ -193,19 +193,21 @@ func payableUntil(request psp.ChargeRequest, now time.Time) time.Time {
 }
 
 // Charge implements psp.Provider. It normally creates an order that the buyer has yet to pay. It returns Succeeded
-// only if it debited a payment code, or if the order was already paid. The caller must compare Result.Paid with the
+// only if it debited a payment code, or if the order was already paid. The caller must compare Paid with the
 // order's amount.
 //
 // Except for a payment-code debit, a charge can be resent with the same parameters. WeChat Pay then creates no second
 // order, but issues a new QR code, link or prepay_id for the existing one (page 4012791877).
-func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	if err := p.Validate(request); err != nil {
-		return psp.Result{Verdict: psp.Terminal, Code: "invalid_request", Message: err.Error()}
+		return psp.Response{Verdict: psp.Terminal, Code: "invalid_request", Message: err.Error()}.ForCharge()
 	}
 	if err := p.checkReady(ctx); err != nil {
 		var refused *core.APIError
-		return psp.Result{
-			Verdict: psp.Transient, Err: err, Message: "WeChat Pay's platform certificates could not be had",
+		return psp.ChargeResult{
+			Response: psp.Response{
+				Verdict: psp.Transient, Err: err, Message: "WeChat Pay's platform certificates could not be had",
+			},
 			BuyerUnseen: errors.As(err, &refused) && refused.StatusCode == http.StatusUnauthorized ||
 				errors.As(err, new(sealedError)),
 		}
@@ -215,7 +217,10 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Re
 	}
 	next, response, err := p.prepay(ctx, request)
 	if err == nil {
-		return annotate(psp.Result{Verdict: psp.Pending, Next: next, PayableUntil: payableUntil(request, clock.Now())}, response)
+		return annotate(psp.ChargeResult{
+			Response: psp.Response{Verdict: psp.Pending},
+			Next:     next, PayableUntil: payableUntil(request, clock.Now()),
+		}, response)
 	}
 	result := p.failure(ctx, ordering, response, err)
 	switch result.Code {
@@ -276,7 +281,9 @@ func blamedField(code string, err error, request psp.ChargeRequest) string {
 
 // paidAlready queries an order that was rejected as already paid. The result's Mark tells the caller whether that
 // payment is ours.
-func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
+func (p *Provider) paidAlready(
+	ctx context.Context, request psp.ChargeRequest, refusal psp.ChargeResult,
+) psp.ChargeResult {
 	reported := p.Query(ctx, tradeOf(request))
 	if reported.Verdict == psp.NotFound || reported.Verdict == psp.InDoubt {
 		return refusal
@@ -291,7 +298,9 @@ func (p *Provider) paidAlready(ctx context.Context, request psp.ChargeRequest, r
 //   - The query is rejected in the same words: the account is at fault, and the reference can be sent again.
 //   - The query fails otherwise: the charge is in doubt.
 //   - Anything else: it returns the rejection. The reference stays used up, even if the query does not show it.
-func (p *Provider) resolveUsedReference(ctx context.Context, request psp.ChargeRequest, refusal psp.Result) psp.Result {
+func (p *Provider) resolveUsedReference(
+	ctx context.Context, request psp.ChargeRequest, refusal psp.ChargeResult,
+) psp.ChargeResult {
 	if refusal.Verdict != psp.Terminal {
 		return refusal
 	}
@@ -315,7 +324,7 @@ func (p *Provider) resolveUsedReference(ctx context.Context, request psp.ChargeR
 
 // isSameRejection reports whether a status query was refused as an invalid request in the same words as the charge. The
 // refusal is then about the account, and not about an earlier order under the reference.
-func isSameRejection(query, charge psp.Result) bool {
+func isSameRejection(query, charge psp.ChargeResult) bool {
 	return charge.Code == codeInvalidRequest && query.Code == charge.Code && query.Message == charge.Message
 }
 
@@ -325,7 +334,7 @@ func tradeOf(request psp.ChargeRequest) psp.Trade {
 
 // Query implements psp.Provider. It finds the order by its out_trade_no, because an order has no transaction ID until
 // it is paid (page 4013070356). Any failed query leaves the charge in doubt.
-func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.ChargeResult {
 	service := native.NativeApiService{Client: p.client}
 	reported, response, err := service.QueryOrderByOutTradeNo(ctx, native.QueryOrderByOutTradeNoRequest{
 		OutTradeNo: core.String(trade.Number), Mchid: core.String(p.config.MchID),
@@ -347,14 +356,20 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.Result {
 // For a payment-code order, NOTPAY and PAYERROR count as pending, because WeChat Pay does not document either state as
 // final. In these two states, the order is due to be reversed (cancelled) once earliestReversal has passed. If the
 // buyer may still be entering a password, the wait is passwordTime, which is longer.
-func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIResult, trade psp.Trade) psp.Result {
+func (p *Provider) readOrder(
+	reported *payments.Transaction, response *core.APIResult, trade psp.Trade,
+) psp.ChargeResult {
 	if text(reported.OutTradeNo) != trade.Number || text(reported.Mchid) != p.config.MchID {
-		return psp.Result{Err: errors.New("wechat: the response is about another order")}
+		return psp.Response{Err: errors.New("wechat: the response is about another order")}.ForCharge()
 	}
 	state := text(reported.TradeState)
-	result := annotate(psp.Result{
-		Verdict: tradeStates[state], TradeNo: text(reported.TransactionId), Code: state, Message: text(reported.TradeStateDesc),
-		Mark: psp.ParseMark(text(reported.Attach)), PaidAt: parseTime(text(reported.SuccessTime)), Refunded: state == "REFUND",
+	result := annotate(psp.ChargeResult{
+		Response: psp.Response{
+			Verdict: tradeStates[state], TradeNo: text(reported.TransactionId), Code: state,
+			Message: text(reported.TradeStateDesc),
+		},
+		Mark: psp.ParseMark(text(reported.Attach)), PaidAt: parseTime(text(reported.SuccessTime)),
+		Refunded: state == "REFUND",
 	}, response)
 	switch {
 	case result.Verdict == psp.Succeeded:
@@ -377,7 +392,7 @@ func (p *Provider) readOrder(reported *payments.Transaction, response *core.APIR
 
 // paid sets the paid amount to the order's total, including any part that a coupon covered. An unreadable amount
 // leaves the charge in doubt.
-func paid(result psp.Result, amount *payments.TransactionAmount) psp.Result {
+func paid(result psp.ChargeResult, amount *payments.TransactionAmount) psp.ChargeResult {
 	if amount == nil || amount.Total == nil || *amount.Total < 1 || text(amount.Currency) != currency {
 		result.Verdict, result.Err = psp.InDoubt, errors.New("wechat: the response has no amount in CNY")
 		return result
@@ -387,25 +402,27 @@ func paid(result psp.Result, amount *payments.TransactionAmount) psp.Result {
 }
 
 // Close implements psp.Provider. WeChat Pay does not close the order of a payment code, which must be reversed instead.
-func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.CloseResult {
 	switch {
 	case trade.Reverse:
 		return p.reverse(ctx, trade)
 	case trade.Direct:
 		return p.closePaymentCode(ctx, trade)
 	}
-	return p.closeOrder(ctx, trade)
+	return p.closeOrder(ctx, trade).ForClose()
 }
 
 // closeOrder closes an unpaid order. One that is already paid or closed cannot be closed, so its status is
 // queried instead (page 4012791860).
-func (p *Provider) closeOrder(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) closeOrder(ctx context.Context, trade psp.Trade) psp.ChargeResult {
 	service := native.NativeApiService{Client: p.client}
 	response, err := service.CloseOrder(ctx, native.CloseOrderRequest{
 		OutTradeNo: core.String(trade.Number), Mchid: core.String(p.config.MchID),
 	})
 	if err == nil {
-		return annotate(psp.Result{Verdict: psp.Terminal, Message: "the order was closed unpaid"}, response)
+		return annotate(psp.Response{
+			Verdict: psp.Terminal, Message: "the order was closed unpaid",
+		}.ForCharge(), response)
 	}
 	result := p.failure(ctx, askingOrder, response, err)
 	if result.Verdict == psp.NotFound || result.Code == "" {

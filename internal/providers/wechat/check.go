@@ -41,7 +41,7 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 			p.Close(ctx, psp.Trade{Number: number})
 			continue
 		}
-		trouble := troubleOf(reported, appID)
+		trouble := troubleOf(reported.Response, appID)
 		troubles = append(troubles, trouble)
 		if trouble.Kind != psp.TroubleAccount && trouble.Kind != psp.TroubleContract {
 			return troubles // the other calls would fail the same way
@@ -54,7 +54,7 @@ func (p *Provider) Check(ctx context.Context) []psp.Trouble {
 func (p *Provider) checkRefunds(ctx context.Context) []psp.Trouble {
 	unused := psp.NewProbeReference()
 	reported := p.Refund(ctx, psp.RefundRequest{Trade: psp.Trade{Number: unused, Money: smallestAmount}, RefundID: unused, Money: smallestAmount})
-	trouble := troubleOf(reported, "")
+	trouble := troubleOf(reported.Response, "")
 	switch {
 	case trouble.Kind == psp.TroubleContract:
 		trouble.Kind, trouble.Do = psp.TroublePermission, "have refunds enabled for the merchant: "+platform
@@ -94,7 +94,7 @@ func (p *Provider) checkSealKey(ctx context.Context) error {
 	return nil
 }
 
-func troubleOf(reported psp.Result, appID string) psp.Trouble {
+func troubleOf(reported psp.Response, appID string) psp.Trouble {
 	var network *url.Error
 	trouble := psp.Trouble{What: "WeChat Pay responds " + reported.Code + " " + reported.Message, Code: reported.Code, RequestID: reported.RequestID}
 	switch {

@@ -147,6 +147,13 @@ const (
 	refundAbnormal = "ABNORMAL"
 )
 
+// codeFullyRefunded is payonce's own code, for an INVALID_REQUEST whose message says that nothing is left to refund.
+const codeFullyRefunded = "payonce_fully_refunded"
+
+// isMerchantAccount reports whether a refund's user_received_account is the merchant's own: 商户基本账户 or
+// 商户结算银行账户.
+func isMerchantAccount(account string) bool { return strings.HasPrefix(account, "商户") }
+
 // refundStates maps a refund's status to an outcome. ABNORMAL is not final: the money has left the merchant,
 // and WeChat Pay holds it until the merchant names a destination.
 var refundStates = map[string]psp.Verdict{
@@ -183,8 +190,8 @@ type rejectedCall struct {
 // If the status is 401 and the error code is not in `codes`, the request is assumed to have had no effect. WeChat Pay
 // responds 401 to an invalid signature without executing the request
 // (pay.weixin.qq.com/wiki/doc/apiv3_partner/wechatpay/wechatpay3_3.shtml).
-func classifyRejection(op operation, r rejectedCall) psp.Result {
-	result := psp.Result{Code: r.code, Message: r.message}
+func classifyRejection(op operation, r rejectedCall) psp.ChargeResult {
+	result := psp.Response{Code: r.code, Message: r.message}.ForCharge()
 	known, listed := codes[r.code]
 	if !listed && r.status == http.StatusUnauthorized {
 		known = notProcessed
@@ -193,7 +200,7 @@ func classifyRejection(op operation, r rejectedCall) psp.Result {
 	case charging, ordering:
 		result.Verdict, result.BuyerUnseen = known.charge, r.status == http.StatusUnauthorized
 	case refunding:
-		result.Verdict, result.Again = known.refund, known.again
+		result.Verdict = known.refund
 	case reversing:
 		// A reversal's error codes are classified like a charge's, but the verdict describes the reversal, not the
 		// payment. InDoubt means that WeChat Pay may have applied the reversal. Any other verdict means that it
@@ -215,14 +222,18 @@ func classifyRejection(op operation, r rejectedCall) psp.Result {
 
 // failure classifies the error of a call. It verifies the signature of a rejection, because the SDK verifies only
 // successful responses.
-func (p *Provider) failure(ctx context.Context, op operation, response *core.APIResult, err error) (result psp.Result) {
+func (p *Provider) failure(
+	ctx context.Context, op operation, response *core.APIResult, err error,
+) (result psp.ChargeResult) {
 	defer func() { result = annotate(result, response) }()
 	var reported *core.APIError
 	switch {
 	case errors.Is(err, psp.ErrUnsent) && !op.asks():
-		return psp.Result{Verdict: psp.Transient, Err: err, Message: "WeChat Pay could not be reached"}
+		return psp.Response{
+			Verdict: psp.Transient, Err: err, Message: "WeChat Pay could not be reached",
+		}.ForCharge()
 	case !errors.As(err, &reported) || response == nil || response.Response == nil:
-		return psp.Result{Verdict: psp.InDoubt, Err: explainValidation(response, err)}
+		return psp.Response{Verdict: psp.InDoubt, Err: explainValidation(response, err)}.ForCharge()
 	}
 	// The SDK decodes the response body into its error, so the body can overwrite any field there. The status and
 	// headers are therefore taken from the HTTP response itself.
@@ -231,7 +242,7 @@ func (p *Provider) failure(ctx context.Context, op operation, response *core.API
 		return unsigned(op, result)
 	}
 	if err := p.answers.Validate(ctx, response.Response); err != nil {
-		result.Verdict, result.Again = psp.InDoubt, false
+		result.Verdict = psp.InDoubt
 		result.Err = fmt.Errorf("wechat: a rejection does not verify: %w", explainValidation(response, err))
 		return result
 	}
@@ -258,17 +269,24 @@ func explainValidation(response *core.APIResult, err error) error {
 // the genuine case: if our request's signature is wrong, WeChat Pay processes nothing and responds without a
 // signature. The refusal of a call that cannot move money is believed too, because WeChat Pay has sent such refusals
 // unsigned (github.com/TheNorthMemory/wechatpay-axios-plugin/issues/30).
-func unsigned(op operation, result psp.Result) psp.Result {
+func unsigned(op operation, result psp.ChargeResult) psp.ChargeResult {
 	if result.Verdict != psp.Transient && (op != ordering || result.Verdict != psp.Terminal) {
-		result.Verdict, result.Again = psp.InDoubt, false
+		result.Verdict = psp.InDoubt
 	}
 	return result
 }
 
 // annotate copies the request ID and Retry-After from the response's headers to the result.
-func annotate(result psp.Result, call *core.APIResult) psp.Result {
-	if call != nil && call.Response != nil {
-		result.RequestID, result.RetryAfter = call.Response.Header.Get("Request-Id"), psp.RetryAfter(call.Response.Header)
-	}
+func annotate(result psp.ChargeResult, call *core.APIResult) psp.ChargeResult {
+	headers := readHeaders(call)
+	result.RequestID, result.RetryAfter = headers.RequestID, headers.RetryAfter
 	return result
+}
+
+func readHeaders(call *core.APIResult) psp.Response {
+	if call == nil || call.Response == nil {
+		return psp.Response{}
+	}
+	header := call.Response.Header
+	return psp.Response{RequestID: header.Get("Request-Id"), RetryAfter: psp.RetryAfter(header)}
 }

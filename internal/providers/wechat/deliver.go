@@ -41,9 +41,9 @@ var holderName = regexp.MustCompile(`^[\p{Han}\p{Co}A-Za-z ·•・.,'/-]+$`)
 
 // Deliver implements psp.Deliverer. The field "type" is toBuyer or toMerchant. toBuyer also needs the fields
 // bank_type, bank_account and real_name.
-func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, fields map[string]string) psp.Result {
+func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, fields map[string]string) psp.RefundResult {
 	reported := p.QueryRefund(ctx, request)
-	if !reported.Undelivered {
+	if reported.Destination != psp.Undelivered {
 		reported.Err = errors.Join(psp.ErrNotRedirected, reported.Err)
 		return reported
 	}
@@ -67,7 +67,7 @@ func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, field
 	if err != nil {
 		problem := p.failure(ctx, refunding, response, err)
 		if problem.Verdict == psp.InDoubt {
-			return problem
+			return problem.ForRefund()
 		}
 		reported.Err = problem.Err
 		return notDelivered(reported, problem.Code, problem.Message)
@@ -76,17 +76,20 @@ func (p *Provider) Deliver(ctx context.Context, request psp.RefundRequest, field
 	if err := core.UnMarshalResponse(response.Response, &refund); err != nil {
 		reported = p.QueryRefund(ctx, request)
 	} else {
-		reported = refundResult(request, &refund)
+		reported = refundResult(request, &refund, response)
 	}
-	if reported.Undelivered || reported.Verdict != psp.Pending && reported.Verdict != psp.Succeeded {
+	isAccepted := reported.Verdict == psp.Pending || reported.Verdict == psp.Succeeded
+	if reported.Destination == psp.Undelivered || !isAccepted {
 		// WeChat Pay took the request, so a status that does not show the redirect proves no rejection.
-		return psp.Result{Verdict: psp.InDoubt, Code: reported.Code, Message: reported.Message, Err: reported.Err}
+		return psp.Response{
+			Verdict: psp.InDoubt, Code: reported.Code, Message: reported.Message, Err: reported.Err,
+		}.ForRefund()
 	}
 	return reported
 }
 
 // notDelivered is the result for a refund that could not be redirected.
-func notDelivered(reported psp.Result, code, message string) psp.Result {
+func notDelivered(reported psp.RefundResult, code, message string) psp.RefundResult {
 	reported.Code, reported.Message = code, message
 	return reported
 }

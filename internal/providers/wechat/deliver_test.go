@@ -32,18 +32,18 @@ func TestDeliver(t *testing.T) {
 				require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "wechat", Op: "refund", Fault: "undelivered"}))
 				request := refundOf(id, 300)
 				provider.Refund(t.Context(), request)
-				require.True(t, provider.QueryRefund(t.Context(), request).Undelivered)
+				require.Equal(t, psp.Undelivered, provider.QueryRefund(t.Context(), request).Destination)
 
 				for _, wrong := range []map[string]string{nil, {"type": "USER_BANK_CARD"}, {"type": "USER_BANK_CARD", "bank_type": "CASH"}} {
 					told := provider.Deliver(t.Context(), request, wrong)
-					require.True(t, told.Undelivered)
+					require.Equal(t, psp.Undelivered, told.Destination)
 					require.Equal(t, "invalid_request", told.Code)
 				}
 				require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "wechat", Op: "query", Fault: "error_before"}))
 				require.Equal(t, psp.InDoubt, provider.Deliver(t.Context(), request, fields).Verdict)
 				told := provider.Deliver(t.Context(), request, fields)
 				require.Equal(t, psp.Pending, told.Verdict, "%+v", told)
-				require.False(t, told.Undelivered)
+				require.NotEqual(t, psp.Undelivered, told.Destination)
 				require.Equal(t, psp.Succeeded, provider.QueryRefund(t.Context(), request).Verdict)
 				require.Equal(t, psp.Succeeded, provider.Deliver(t.Context(), request, fields).Verdict, "once")
 			}
@@ -61,7 +61,7 @@ func TestDeliverRejected(t *testing.T) {
 		"GET /v3/refund/domestic/refunds/r1": waits, "POST /v3/refund/domestic/refunds/5030/apply-abnormal-refund": problem(403, "NOT_ENOUGH"),
 	})
 	told := s.provider.Deliver(t.Context(), refundOf("r1", 300), map[string]string{"type": "MERCHANT_BANK_CARD"})
-	require.True(t, told.Undelivered)
+	require.Equal(t, psp.Undelivered, told.Destination)
 	require.Equal(t, psp.Pending, told.Verdict)
 	require.Equal(t, "NOT_ENOUGH", told.Code)
 }

@@ -49,6 +49,7 @@ var Descriptor = psp.Descriptor{
 	RefundFailures: map[psp.RefundFailure][]string{
 		psp.RefundInsufficientBalance: {"NOT_ENOUGH"},
 		psp.RefundBuyerAccount:        {"USER_ACCOUNT_ABNORMAL"},
+		psp.RefundAlreadyMade:         {codeFullyRefunded},
 		psp.RefundTooLate:             {"TRADE_OVERDUE"},
 	},
 	FinalRefundCodes: []string{"USER_ACCOUNT_ABNORMAL"}, // the buyer has closed the account

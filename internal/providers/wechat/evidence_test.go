@@ -21,7 +21,9 @@ func TestClosedRefundHasEnded(t *testing.T) {
 	request := refundOf("r1", 300)
 	require.Equal(t, psp.Pending, provider.Refund(t.Context(), request).Verdict)
 	require.NoError(t, simulator.EndWeChatRefund("r1", "CLOSED"))
-	for _, result := range []psp.Result{provider.QueryRefund(t.Context(), request), provider.Refund(t.Context(), request)} {
+	for _, result := range []psp.RefundResult{
+		provider.QueryRefund(t.Context(), request), provider.Refund(t.Context(), request),
+	} {
 		require.Equal(t, psp.Terminal, result.Verdict)
 		require.True(t, result.Ended && result.Spent, "%+v", result)
 		require.NotEmpty(t, result.RequestID)
@@ -55,9 +57,10 @@ func TestResultKeepsRequestIDAndRetryAfter(t *testing.T) {
 		header.Set("Retry-After", "30")
 	}
 	p := newServer(t, map[string]told{"POST /": limited, "GET /": limited}).provider
-	for _, result := range []psp.Result{
-		p.Charge(t.Context(), order("order-1", 1000)), p.Query(t.Context(), trade("order-1", 1000)), p.Close(t.Context(), trade("order-1", 1000)),
-		p.Refund(t.Context(), refundOf("r1", 1)), p.QueryRefund(t.Context(), refundOf("r1", 1)),
+	for _, result := range []psp.Response{
+		p.Charge(t.Context(), order("order-1", 1000)).Response, p.Query(t.Context(), trade("order-1", 1000)).Response,
+		p.Close(t.Context(), trade("order-1", 1000)).Response,
+		p.Refund(t.Context(), refundOf("r1", 1)).Response, p.QueryRefund(t.Context(), refundOf("r1", 1)).Response,
 	} {
 		require.Equal(t, "08F78BB5AF06", result.RequestID)
 		require.Equal(t, 30*time.Second, result.RetryAfter)

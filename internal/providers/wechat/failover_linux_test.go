@@ -32,12 +32,18 @@ func dropPackets(t *testing.T, socket any) {
 
 func TestPrimaryDomainDropsPackets(t *testing.T) {
 	t.Parallel()
-	charge := func(ctx context.Context, p *wechat.Provider) psp.Result { return p.Charge(ctx, order("order-2", 1000)) }
-	query := func(ctx context.Context, p *wechat.Provider) psp.Result { return p.Query(ctx, trade("order-1", 1000)) }
-	refund := func(ctx context.Context, p *wechat.Provider) psp.Result { return p.Refund(ctx, refundOf("r1", 300)) }
+	charge := func(ctx context.Context, p *wechat.Provider) psp.Response {
+		return p.Charge(ctx, order("order-2", 1000)).Response
+	}
+	query := func(ctx context.Context, p *wechat.Provider) psp.Response {
+		return p.Query(ctx, trade("order-1", 1000)).Response
+	}
+	refund := func(ctx context.Context, p *wechat.Provider) psp.Response {
+		return p.Refund(ctx, refundOf("r1", 300)).Response
+	}
 	for name, test := range map[string]struct {
 		connected bool
-		call      func(context.Context, *wechat.Provider) psp.Result
+		call      func(context.Context, *wechat.Provider) psp.Response
 		verdict   psp.Verdict
 	}{
 		"charge on a new connection":   {false, charge, psp.Pending},

@@ -120,6 +120,7 @@ type webhookContent struct {
 	RefundID      string `json:"refund_id"`
 	OutRefundNo   string `json:"out_refund_no"`
 	RefundStatus  string `json:"refund_status"`
+	Receiver      string `json:"user_received_account"`
 	ComplaintID   string `json:"complaint_id"`
 	Amount        struct {
 		Total    int64  `json:"total"`
@@ -244,6 +245,7 @@ func refunded(n psp.Notification, eventType string, reported webhookContent) (ps
 		return psp.Notification{}, errors.New("wechat: the webhook of a refund names no refund, or no amount of the order's")
 	}
 	n.Code, n.RefundTradeNo = state, reported.RefundID
+	n.ToMerchant = state == refundSuccess && isMerchantAccount(reported.Receiver)
 	n.Key += ":refund:" + reported.RefundID
 	if state != refundSuccess {
 		n.Key += ":" + state

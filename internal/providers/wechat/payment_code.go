@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/wechatpay-apiv3/wechatpay-go/core"
@@ -83,7 +82,7 @@ type codeResponse struct {
 }
 
 // post sends a payment or a reversal. If WeChat Pay does not accept it, failed is the classified result.
-func (p *Provider) post(ctx context.Context, op operation, path string, body any) (reported codeResponse, response *core.APIResult, failed *psp.Result, err error) {
+func (p *Provider) post(ctx context.Context, op operation, path string, body any) (reported codeResponse, response *core.APIResult, failed *psp.ChargeResult, err error) {
 	response, err = p.client.Post(ctx, consts.WechatPayAPIServer+path, body)
 	if err == nil && response.Response.StatusCode != http.StatusNoContent {
 		err = core.UnMarshalResponse(response.Response, &reported)
@@ -99,7 +98,7 @@ func (p *Provider) post(ctx context.Context, op operation, path string, body any
 
 // payByCode debits the buyer's payment code. If the result is unknown, the caller must not resend the debit under the
 // same reference, because WeChat Pay does not promise to return the first result.
-func (p *Provider) payByCode(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *Provider) payByCode(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	code := request.Fields[fieldAuthCode]
 	body := codePayRequest{
 		AppID: p.appIDs[0], MchID: p.config.MchID, Description: subjectOf(request), OutTradeNo: request.Number,
@@ -110,7 +109,7 @@ func (p *Provider) payByCode(ctx context.Context, request psp.ChargeRequest) psp
 	trade := psp.Trade{Number: request.Number, Money: request.Money, Direct: true, SentAt: clock.Now()}
 
 	reported, response, failed, err := p.post(ctx, charging, codePayPath, body)
-	var result psp.Result
+	var result psp.ChargeResult
 	switch {
 	case failed == nil:
 		if result = p.readOrder(&reported.Transaction, response, trade); result.Verdict == psp.Succeeded {
@@ -121,7 +120,6 @@ func (p *Provider) payByCode(ctx context.Context, request psp.ChargeRequest) psp
 	default:
 		result = p.examineCodeRejection(ctx, trade, failed.Blame(blamedField(failed.Code, err, request)))
 	}
-	result.Message = strings.ReplaceAll(result.Message, code, "[auth_code]")
 	return result
 }
 
@@ -135,7 +133,9 @@ var (
 // examineCodeRejection handles a rejected payment-code debit. Some error codes can mean that an earlier request used
 // the same reference, for example a request whose row was lost in a database failover. The error code does not say
 // whether that request moved money, so examineCodeRejection queries the order.
-func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, rejection psp.Result) psp.Result {
+func (p *Provider) examineCodeRejection(
+	ctx context.Context, trade psp.Trade, rejection psp.ChargeResult,
+) psp.ChargeResult {
 	isUsed := slices.Contains(usedReferenceCodes, rejection.Code)
 	if !isUsed && !slices.Contains(ambiguousCodes, rejection.Code) {
 		return rejection
@@ -159,7 +159,7 @@ func (p *Provider) examineCodeRejection(ctx context.Context, trade psp.Trade, re
 
 // awaitBuyer marks a payment-code debit as waiting for its buyer. The buyer must pay within the given time, counted
 // from our last request. After that, the debit must be reversed.
-func awaitBuyer(result psp.Result, trade psp.Trade, within time.Duration) psp.Result {
+func awaitBuyer(result psp.ChargeResult, trade psp.Trade, within time.Duration) psp.ChargeResult {
 	result.Verdict, result.Debiting, result.PayableUntil = psp.Pending, true, lastSentAt(trade).Add(within)
 	return result
 }
@@ -172,17 +172,20 @@ func lastSentAt(trade psp.Trade) time.Time {
 }
 
 // closePaymentCode queries a payment-code debit that the caller wants to close. Only a reversal can end such a debit,
-// so the result's Reversible says whether the caller may send one now. It is false if the query's result is Terminal or
+// so the result says whether the caller may send one now. It may not if the query's result is Terminal or
 // InDoubt, or if the debit was last sent less than earliestReversal ago.
-func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.Result {
-	status := p.Query(ctx, trade)
-	status.Reversible = status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal
+func (p *Provider) closePaymentCode(ctx context.Context, trade psp.Trade) psp.CloseResult {
+	status := p.Query(ctx, trade).ForClose()
+	isOpen := status.Verdict != psp.Terminal && status.Verdict != psp.InDoubt
+	if isOpen && clock.Now().Sub(lastSentAt(trade)) >= earliestReversal {
+		status.Reversal = psp.ReversalDue
+	}
 	return status
 }
 
 // reverse sends a reversal, with which WeChat Pay closes an unpaid order or refunds a paid one. The response does not
 // say which happened, so reverse then queries the order.
-func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
+func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.CloseResult {
 	path := "/v3/pay/transactions/out-trade-no/" + url.PathEscape(trade.Number) + reverseSuffix
 	_, _, failed, _ := p.post(ctx, reversing, path, map[string]string{"appid": p.appIDs[0], "mchid": p.config.MchID})
 	isRefused := failed != nil && failed.Verdict != psp.InDoubt
@@ -193,7 +196,9 @@ func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
 	case result.Verdict == psp.Terminal, result.Verdict == psp.Succeeded:
 	case isRefused && failed.Verdict == psp.Terminal && result.Code == statePayError:
 		// WeChat Pay says that the payment has failed, and that there is nothing to reverse.
-		result = psp.Result{Verdict: psp.Terminal, Code: result.Code, Message: result.Message, RequestID: result.RequestID}
+		result = psp.Response{
+			Verdict: psp.Terminal, Code: result.Code, Message: result.Message, RequestID: result.RequestID,
+		}.ForCharge()
 	case isRefused && result.Code == stateNotPaid:
 		// WeChat Pay refused to reverse an unpaid order. The reference may belong to an earlier QR code order that our
 		// database lost. Such an order can be closed but not reversed, so try to close it. Closing never moves money.
@@ -202,18 +207,25 @@ func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.Result {
 		result = *failed
 		result.Verdict = psp.InDoubt
 	default:
-		result = psp.Result{Err: cmp.Or(result.Err, errors.New("wechat: the status query does not show the reversal yet"))}
+		result = psp.Response{
+			Err: cmp.Or(result.Err, errors.New("wechat: the status query does not show the reversal yet")),
+		}.ForCharge()
 	}
-	result.ReversalRefused = isRefused
-	return result
+	if isRefused {
+		return psp.CloseResult{ChargeResult: result, Reversal: psp.ReversalRefused}
+	}
+	return result.ForClose()
 }
 
 // reversed returns the result for an order that a reversal has ended. The result has a transaction ID only if the
 // buyer had paid.
-func reversed(status psp.Result, trade psp.Trade) psp.Result {
-	result := psp.Result{
-		Verdict: psp.Terminal, Reversed: true, Code: stateRevoked, TradeNo: cmp.Or(status.TradeNo, trade.TradeNo), Mark: status.Mark,
-		RequestID: status.RequestID, Message: "the payment was reversed, and the buyer is not charged",
+func reversed(status psp.ChargeResult, trade psp.Trade) psp.ChargeResult {
+	result := psp.ChargeResult{
+		Response: psp.Response{
+			Verdict: psp.Terminal, Code: stateRevoked, TradeNo: cmp.Or(status.TradeNo, trade.TradeNo),
+			RequestID: status.RequestID, Message: "the payment was reversed, and the buyer is not charged",
+		},
+		Reversed: true, Mark: status.Mark,
 	}
 	if result.TradeNo != "" {
 		result.Message = "the payment was reversed, and WeChat Pay returned what the buyer had paid"

@@ -161,7 +161,8 @@ func TestOnlyTheQueryConfirmsAReversal(t *testing.T) {
 			t.Parallel()
 			s := newServer(t, map[string]told{reverseCall: test.response, queryCall: test.query})
 			result := s.provider.Close(t.Context(), psp.Trade{Number: "order-1", Direct: true, Reverse: true})
-			require.Equal(t, []any{test.verdict, test.reversed, test.refused}, []any{result.Verdict, result.Reversed, result.ReversalRefused}, "%+v", result)
+			require.Equal(t, []any{test.verdict, test.reversed, test.refused},
+				[]any{result.Verdict, result.Reversed, result.Reversal == psp.ReversalRefused}, "%+v", result)
 		})
 	}
 }
@@ -171,7 +172,7 @@ func TestCloseOfAPaymentCodeOnlyQueries(t *testing.T) {
 	for age, reversible := range map[time.Duration]bool{-time.Hour: false, time.Minute: true} {
 		s := newServer(t, map[string]told{queryCall: inState(t, "USERPAYING")})
 		result := s.provider.Close(t.Context(), psp.Trade{Number: "order-1", Direct: true, StartedAt: time.Now().Add(-age)})
-		require.Equal(t, reversible, result.Reversible)
+		require.Equal(t, reversible, result.Reversal == psp.ReversalDue)
 		require.Len(t, s.requests(), 1)
 	}
 }

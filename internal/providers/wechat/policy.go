@@ -16,6 +16,8 @@ const (
 	// earliestReversal is how long WeChat Pay asks merchants to wait between a payment request and its reversal (page
 	// 4011937361 of the API v2 documentation).
 	earliestReversal = 15 * time.Second
+	// refundPeriod is how long a payment can be refunded.
+	refundPeriod = 365 * 24 * time.Hour
 )
 
 // Policy implements psp.Provider. The refund limits come from page 4013071036. WeChat Pay allows 300 refund queries a
@@ -23,8 +25,8 @@ const (
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
-		LostRefundWait: inFlightWindow,
-		RefundGap:      time.Minute, FailedRefundsPerSecond: 6, QueriesPerSecond: 50, Currencies: []string{currency},
+		LostRefundWait: inFlightWindow, MaxRefunds: 50,
+		RefundGap: time.Minute, FailedRefundsPerSecond: 6, QueriesPerSecond: 50, Currencies: []string{currency},
 		CancelAfter: passwordTime, QueryLag: queryLag, CancelRefunds: true,
 	}
 }

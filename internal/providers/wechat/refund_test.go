@@ -61,7 +61,7 @@ func TestRefundStates(t *testing.T) {
 				test.verdict = psp.NotFound // that order has the reference, so ours was never made
 			}
 			require.Equal(t, test.verdict, asked.Verdict)
-			require.Equal(t, name == "did not arrive", asked.Undelivered)
+			require.Equal(t, name == "did not arrive", asked.Destination == psp.Undelivered)
 		})
 	}
 }

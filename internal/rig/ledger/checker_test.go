@@ -220,7 +220,7 @@ func TestLostCommitsExcuseOneOrderAndNoDoublePayment(t *testing.T) {
 	require.Equal(t, []string{
 		"c00order00002 order_confirmation : sent 0 times", "order c00order00001 keeps 2 payments that no case names as an excess",
 	}, violations)
-	require.Len(t, e.ListExemptions(), 6) // One is the webhook of order_held, because order 1 was never confirmed.
+	require.Len(t, e.ListExemptions(), 5)
 	for _, used := range e.ListExemptions() {
 		require.Equal(t, Exemption{ruleLostCommits, paidTwice, used.Detail}, used)
 	}

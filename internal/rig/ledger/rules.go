@@ -65,8 +65,6 @@ func (r Rules) ReportsExcess(c Case, p *Payment) bool {
 		return c.Charge.TradeNo == "" || c.Charge.TradeNo == p.TradeNo
 	case c.IsOpen("paid_twice", "unknown_payment"):
 		return r.Statements
-	case c.IsOpen("disputed"): // A lost dispute had returned the payment, and only a statement shows that it was won after all.
-		return r.Statements && c.Detail.Amount >= p.Kept()
 	case c.IsOpen("refund_failed"):
 		return p.Bounced && c.Detail.Amount >= p.Kept()
 	}

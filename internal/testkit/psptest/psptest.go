@@ -185,7 +185,9 @@ func neverSent(t *testing.T, a Adapter) {
 	s := a.paid(t)
 	s.trade.TradeNo = s.Query(t.Context(), s.trade).TradeNo
 	s.cut()
-	for _, told := range []psp.Result{s.Charge(t.Context(), s.charge), s.Refund(t.Context(), s.refund("r1", 1))} {
+	for _, told := range []psp.Response{
+		s.Charge(t.Context(), s.charge).Response, s.Refund(t.Context(), s.refund("r1", 1)).Response,
+	} {
 		require.Equal(t, psp.Transient, told.Verdict, "%+v", told)
 		require.ErrorIs(t, told.Err, psp.ErrUnsent)
 	}
@@ -243,8 +245,8 @@ func failedRefunds(t *testing.T, a Adapter) {
 	}
 }
 
-// FF-48: a refund that was rejected for a low merchant balance is made exactly once, under
-// the same reference, when the balance suffices again.
+// FF-48: a refund that was rejected for a low merchant balance is made exactly once when the balance suffices again. It
+// keeps its reference, unless the adapter says that the reference is spent.
 func refundWithoutBalance(t *testing.T, a Adapter) {
 	s := a.paid(t)
 	s.arm(t, "refund", "low_balance")
@@ -254,10 +256,14 @@ func refundWithoutBalance(t *testing.T, a Adapter) {
 		require.True(t, told.Again, "a new number may refund twice: %+v", told)
 	}
 	require.Len(t, s.simulator.Ledger(), 1)
-	again := s.Refund(t.Context(), s.refund("r1", 300))
+	retry := s.refund("r1", 300)
+	if told.Spent {
+		retry.RefundID = "r2"
+	}
+	again := s.Refund(t.Context(), retry)
 	require.Contains(t, good, again.Verdict, "%+v", again)
 	require.Eventually(t, func() bool {
-		return s.QueryRefund(t.Context(), s.refund("r1", 300)).Verdict == psp.Succeeded
+		return s.QueryRefund(t.Context(), retry).Verdict == psp.Succeeded
 	}, time.Minute, 10*time.Millisecond)
 	require.Len(t, s.simulator.Ledger(), 2)
 }

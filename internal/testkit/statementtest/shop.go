@@ -132,6 +132,10 @@ INSERT INTO payments.outbox (order_id, merchant, kind, created_at, due_at, deliv
 SELECT order_id, merchant, 'order_confirmation', updated_at, updated_at, updated_at FROM known WHERE kind = 'charge';
 UPDATE known SET trade_no = nullif(trade_no, '');
 INSERT INTO payments.movements SELECT * FROM known;
+INSERT INTO payments.returns AS r (order_id, merchant, charge_id, provider, ordered_at, promised)
+SELECT order_id, merchant, of_id, provider, min(created_at), sum(amount) FROM known WHERE kind = 'refund'
+ GROUP BY order_id, merchant, of_id, provider
+ON CONFLICT (order_id, merchant, charge_id) DO UPDATE SET promised = r.promised + excluded.promised;
 TRUNCATE known`)
 	require.NoError(s.T, err)
 	s.Rows = nil

@@ -14,6 +14,7 @@ DECLARE
     v_is_disputed boolean := v_disputed > (p_state ->> 'lost')::bigint;
     v_is_returned boolean := v_refunded + v_disputed >= v_amount;
     v_is_underway boolean := (p_state ->> 'underway')::boolean;
+    v_is_beyond   boolean := (p_state ->> 'owed')::bigint > (p_state ->> 'refundable')::bigint;
     v_extra       text := p_state ->> 'extra';
 BEGIN
     -- An open or lost dispute prevents every refund of its payment, even of the undisputed part. The advice must then
@@ -23,7 +24,8 @@ BEGIN
             WHEN (p_state ->> 'retrying')::boolean THEN 'await_retry'
             WHEN v_is_disputed THEN 'await_dispute'
             WHEN v_is_returned THEN CASE WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
-            WHEN v_disputed > 0 THEN 'repay_outside'
+            WHEN (p_state ->> 'owed')::bigint = 0 THEN 'close'
+            WHEN v_disputed > 0 OR v_is_beyond THEN 'repay_outside'
             WHEN (p_state ->> 'later')::bigint > 0 THEN 'compare_refunds'
             -- The failed refund is a repayment that an operator recorded by hand and later reversed. It may have been
             -- recorded by mistake, in which case the buyer is owed nothing.
@@ -34,7 +36,7 @@ BEGIN
             WHEN v_extra IS NOT NULL AND v_is_disputed THEN 'await_dispute'
             WHEN v_extra = 'underway' THEN 'await_refund'
             WHEN v_extra IS NOT NULL AND v_is_returned THEN 'close'
-            WHEN v_extra IS NOT NULL AND v_disputed > 0 THEN 'repay_outside'
+            WHEN v_extra IS NOT NULL AND (v_disputed > 0 OR v_is_beyond) THEN 'repay_outside'
             WHEN (p_state ->> 'returned')::bigint > 0 THEN 'compare_payments'
             WHEN v_extra = 'refundable' THEN 'refund_extra'
             ELSE 'refund_at_provider' END;
@@ -46,6 +48,7 @@ BEGIN
                       WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
         WHEN p_kind = 'order_held' AND v_is_disputed THEN 'await_dispute'
         WHEN p_kind = 'order_held' AND v_is_returned THEN 'await_refund'
+        WHEN p_kind = 'refunded_at_provider' AND (p_state ->> 'can_deliver')::boolean THEN 'decide_hold'
         WHEN p_kind = 'bank_inquiry' AND v_is_returned AND v_is_underway THEN 'await_refund'
         WHEN p_kind = 'refunded_at_provider' AND v_refunded >= v_amount THEN 'stop_delivery'
         WHEN p_kind = 'charge_stuck' AND (p_state ->> 'submitted')::boolean THEN 'await_funds' END;

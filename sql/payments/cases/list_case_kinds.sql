@@ -1,26 +1,21 @@
 -- Returns the kinds of case that have a given trait. Other functions call this instead of listing kinds themselves.
 -- internal/casetext has the text of each kind, and docs/contributing.md says how to add a kind. The traits are:
---   extra             The case may be about an excess payment: one that succeeded but did not pay its order, for
---                     example because the order was already paid or had closed.
---   refundable_extra  The case may be about an excess payment that payonce can refund, because it is provably ours.
+--   affects_account   describe_payment reads the case, so settle_payments must follow each change to it.
 --   second            The case is always about a second payment for an order that was already paid.
 --   offers_refund     The advice is to refund the order, or to deliver it instead.
 --   warning           The bank has warned of a dispute. The case is resolved when the dispute opens or the warning
 --                     ends.
---   ends_with_refund  review_cases can resolve the case once the whole payment has gone back to the buyer.
---   ends_for_good     review_cases never reopens the case, even if the money that repaid the buyer comes back.
+--   ends_with_refund  The case is resolved once refunds have returned the whole payment (close_refunded_cases).
 --   holds_charge      The charge is waiting for an operator, and not for its provider.
 --   holds_delivery    The order is not deliverable while the case is open.
---   defers_hold       While the case is open, order_held does not open, and an operator cannot deliver the order.
---   counts_as_repaid  sum_repayments counts the case's amount, which only a statement shows.
---   holds_refusal     The case leaves open whether the buyer has the money, so a refused order is not refunded
---                     automatically (decide_refusal).
---   may_owe           While the case is open, the movements may not show who has the buyer's money.
+--   may_owe           While the case is open, the buyer may be owed money that the account does not show.
 --   unproven          The buyer may have made the payment for this order, but nothing proves it. During a recovery
 --                     window, the open case can block a direct debit for the order (may_repeat_lost_debit).
 --   awaits_charge     The case is resolved once its payment is stored as a succeeded charge.
---   stuck             The case is resolved once its attempt is no longer stalled. apply_refund_effects resolves the
---                     case of a refund that has been pending for a week.
+--
+-- The kinds that update_account_case opens need no trait for that. A debt is second_payment, paid_after_close,
+-- refund_failed, refund_undelivered or refusal_blocked. A hold is order_held, refunded_at_provider or
+-- unverified_payment, or an extra payment's kind with the cause "refunded".
 CREATE OR REPLACE FUNCTION payments.list_case_kinds(p_trait text)
 RETURNS text[]
 LANGUAGE plpgsql
@@ -32,7 +27,7 @@ BEGIN
     RETURN ARRAY(
         SELECT k.kind FROM (VALUES
             -- A second payment arrived for a paid order.
-            ('second_payment', '{extra, refundable_extra, second, ends_with_refund}'),
+            ('second_payment', '{second}'),
             -- A payment's amount differs from its order's, so the payment was not applied.
             ('amount_mismatch', '{holds_charge, may_owe}'),
             -- A payment names an order that does not exist here.
@@ -43,36 +38,36 @@ BEGIN
             -- another system, so it was not applied.
             ('earlier_payment', '{holds_charge, unproven}'),
             -- An order was paid after its stock had been released and sold to another buyer.
-            ('oversold', '{offers_refund, ends_with_refund, holds_delivery}'),
+            ('oversold', '{affects_account, offers_refund, ends_with_refund, holds_delivery}'),
             -- A payment arrived after its order had closed.
-            ('paid_after_close', '{extra, refundable_extra, offers_refund, ends_with_refund}'),
+            ('paid_after_close', '{offers_refund, ends_with_refund}'),
             -- After a day, a provider has still neither reported a charge's result nor closed the charge.
-            ('charge_stuck', '{stuck}'),
+            ('charge_stuck', '{}'),
             -- A provider has not reported a refund's status for a day, or has kept the refund pending for a week.
-            ('refund_stuck', '{stuck}'),
+            ('refund_stuck', '{}'),
             -- The buyer did not get a refund that had been promised.
-            ('refund_failed', '{ends_with_refund, holds_refusal, defers_hold, may_owe}'),
+            ('refund_failed', '{affects_account, ends_with_refund, may_owe}'),
             -- The shop has refused a paid order, but payonce must not refund it by itself.
-            ('refusal_blocked', '{offers_refund, ends_with_refund, holds_refusal}'),
-            -- An order has money left, but payonce will neither offer it for delivery nor refund it (review_hold).
+            ('refusal_blocked', '{offers_refund}'),
+            -- An order has money left, but payonce will neither offer it for delivery nor refund it.
             ('order_held', '{}'),
             -- A refund cannot reach the buyer, so its money waits at the provider for another destination.
             ('refund_undelivered', '{may_owe}'),
-            -- The buyer may have been repaid twice. Either one refund succeeded twice, or a refund succeeded after
-            -- another repayment had replaced it, or refunds and lost disputes together exceed the payment.
+            -- The buyer may have been repaid twice. More went back than was promised or paid, or one refund
+            -- succeeded twice.
             ('refunded_twice', '{}'),
             -- A payment was already refunded when it was reported.
-            ('refunded_at_provider', '{ends_with_refund, ends_for_good, holds_delivery, holds_refusal, defers_hold}'),
+            ('refunded_at_provider', '{affects_account, ends_with_refund, holds_delivery}'),
             -- It cannot be proven that a payment is ours.
-            ('unverified_payment', '{extra, unproven, ends_with_refund}'),
+            ('unverified_payment', '{unproven}'),
             -- An operator listed an order as paid, and its payment may be beyond the references that recovery searched.
             ('payment_not_found', '{}'),
             -- The buyer's bank took the money back, and the merchant may contest that.
             ('dispute', '{}'),
             -- The bank suspects fraud, and a refund now can prevent a dispute.
-            ('fraud_warning', '{warning, offers_refund, ends_with_refund, ends_for_good}'),
+            ('fraud_warning', '{warning, offers_refund, ends_with_refund}'),
             -- The bank asks about a payment, and may dispute it if the merchant does not respond.
-            ('bank_inquiry', '{warning, ends_with_refund, ends_for_good}'),
+            ('bank_inquiry', '{warning, ends_with_refund}'),
 
             -- Discrepancies with a provider's statement:
             -- The statement has a payment that the database lacks.
@@ -84,13 +79,13 @@ BEGIN
             -- The statement and the database have different amounts.
             ('other_amount', '{}'),
             -- The statement has a refund that the database lacks.
-            ('unknown_refund', '{counts_as_repaid}'),
+            ('unknown_refund', '{affects_account}'),
             -- The database has a refund that no statement lists.
             ('missing_refund', '{may_owe}'),
             -- The statement has a chargeback.
-            ('disputed', '{counts_as_repaid, may_owe}'),
+            ('disputed', '{affects_account, may_owe}'),
             -- The statement reverses a payment that succeeded here.
-            ('payment_reversed', '{holds_delivery, holds_refusal}'),
+            ('payment_reversed', '{affects_account, holds_delivery}'),
             -- One file lists a transaction twice.
             ('duplicate_line', '{}'),
             -- The provider kept a higher fee than was agreed.

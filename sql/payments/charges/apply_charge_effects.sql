@@ -47,14 +47,6 @@ BEGIN
             v_evidence.paid_at := coalesce(v_submitted_at, v_evidence.paid_at);
         END IF;
         PERFORM payments.credit_payment(p_charge => p_after, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
-        IF p_evidence.refunded THEN
-            -- If this is an extra payment, nobody knows how much of it is left until settle_refund records the refund.
-            UPDATE payments.cases AS c
-               SET detail = c.detail || '{"cause": "refunded"}'
-             WHERE c.merchant = p_after.merchant AND c.order_id = p_after.order_id
-               AND (c.charge_id = p_after.movement_id AND c.resolved_at IS NULL AND c.detail ? 'amount'
-                    AND c.kind IN ('second_payment', 'paid_after_close')) IS TRUE;
-        END IF;
     END IF;
     -- Evidence other than a webhook may give the total refunded so far. Record that total only if the whole payment
     -- was refunded. A smaller total is ignored, because it may include refunds that are pending or whose rows were

@@ -38,8 +38,10 @@ DECLARE
     v_paid_at timestamptz := CASE WHEN p_evidence.paid_at >= p_charge.created_at - interval '10 minutes' THEN p_evidence.paid_at END;
     -- Nothing is refunded automatically if some of the money has gone back already.
     v_refund  boolean := p_evidence.refunded IS NOT TRUE AND p_evidence.dispute_amount IS NULL;
-    -- The shop is told to deliver if the provider reports no refund, or only a partial one.
-    v_confirm boolean := (p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount) IS TRUE;
+    -- The shop is told to deliver if the provider reports no refund, or only a partial one. After a dispute, which the
+    -- caller records next, settle_payments tells the shop once the order is deliverable.
+    v_confirm boolean := (p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount) IS TRUE
+        AND p_evidence.dispute_amount IS NULL;
 BEGIN
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
     v_refund := v_refund AND (p_auto_refund OR v_order.refused_at IS NOT NULL);
@@ -54,38 +56,58 @@ BEGIN
         IF v_paid.provider <> p_charge.provider OR v_paid.number IS NOT NULL OR p_charge.number IS NOT NULL
             OR NOT coalesce(nullif(p_charge.trade_no, '') = nullif(v_paid.trade_no, ''), p_charge.attempt = v_paid.attempt)
         THEN
-            PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => v_paid, p_auto_refund => v_refund, p_paid_at => v_paid_at);
+            PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => v_paid,
+                                                   p_refunded => p_evidence.refunded,
+                                                   p_auto_refund => v_refund, p_paid_at => v_paid_at);
         END IF;
         RETURN;
     ELSIF v_order.refused_at IS NOT NULL THEN
         -- Lost commits may hide that this payment once paid the order, and that an operator then repaid it.
         v_refund := v_refund AND (payments.weigh_loss(p_charge => p_charge, p_refund => NULL)).in_flight_until IS NULL;
         PERFORM payments.settle_order(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
-        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL, p_auto_refund => v_refund);
+        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL,
+                                               p_refunded => p_evidence.refunded,
+                                               p_auto_refund => v_refund);
         RETURN;
     ELSIF v_order.cancelled_at IS NOT NULL AND (v_paid_at <= v_order.cancelled_at) IS NOT TRUE THEN
         PERFORM payments.settle_order(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
-        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL, p_auto_refund => v_refund AND v_paid_at IS NOT NULL);
+        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL,
+                                               p_refunded => p_evidence.refunded,
+                                               p_auto_refund => v_refund AND v_paid_at IS NOT NULL);
         RETURN;
     ELSIF v_order.cancelled_at IS NULL AND v_order.status = 'closed' AND p_auto_refund THEN
-        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL, p_auto_refund => v_refund);
+        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL,
+                                               p_refunded => p_evidence.refunded,
+                                               p_auto_refund => v_refund);
         RETURN;
     END IF;
 
     UPDATE payments.orders AS o
        SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, fast_path = false,
-           due_at = NULL, updated_at = v_now,
+           due_at = NULL, updated_at = v_now, withheld = p_evidence.dispute_amount IS NOT NULL,
            lane = regexp_replace(o.lane, '^[a-z_]+', 'paid'), uneventful = o.uneventful AND v_confirm
      WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
     IF v_confirm THEN
         PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'order_confirmation');
-    ELSIF p_evidence.refunded_total IS NULL THEN
-        PERFORM payments.open_payment_case(p_charge => p_charge, p_kind => 'refunded_at_provider');
+    ELSIF p_evidence.refunded AND p_evidence.refunded_total IS NULL THEN
+        PERFORM payments.open_account(
+            p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id, p_hold => 'refunded_at_provider');
+        PERFORM payments.settle_payments(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
+    ELSE
+        -- The caller records the full refund next. The order must not be deliverable even if that fails to match.
+        PERFORM payments.open_account(p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id);
+        UPDATE payments.returns AS r
+           SET promised = p_charge.amount
+         WHERE r.merchant = p_charge.merchant AND r.order_id = p_charge.order_id AND r.charge_id = p_charge.movement_id;
     END IF;
     -- The buyer may have another payment page open. Make those charges due, so that the reconciler closes them.
     UPDATE payments.movements AS m
        SET due_at = v_now
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'charge' AND m.status = 'pending';
+    -- An extra payment may have come first, and may have lost more than its own amount.
+    IF NOT v_order.uneventful AND v_confirm THEN
+        PERFORM payments.settle_payments(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
+    END IF;
     IF v_order.status = 'closed' THEN
         PERFORM payments.open_case(p_merchant => p_charge.merchant, p_kind => 'paid_after_close', p_order_id => p_charge.order_id,
                                    p_charge_id => p_charge.movement_id, p_event_key => p_charge.movement_id, p_detail => '{}');

@@ -12,7 +12,9 @@ DECLARE
     v_order_id text;
     v_account  text := p_evidence.account; -- A listed merchant's account has the merchant's name, which selects the shard on Citus.
 BEGIN
-    IF p_evidence.number IS NULL THEN
+    -- A reference that is a charge ID comes from metadata, which people can edit. It serves only to find a charge whose
+    -- provider ID is not stored yet.
+    IF p_evidence.number IS NULL OR p_evidence.number = p_evidence.mark THEN
         SELECT * INTO v_charge
           FROM payments.movements AS m
          WHERE (v_account = '' OR m.merchant = v_account)
@@ -20,7 +22,9 @@ BEGIN
            AND m.kind = 'charge'
          ORDER BY m.status = 'succeeded' DESC, m.created_at
          LIMIT 1;
-        RETURN v_charge;
+        IF FOUND OR p_evidence.number IS NULL THEN
+            RETURN v_charge;
+        END IF;
     END IF;
 
     SELECT * INTO v_charge

@@ -3,11 +3,12 @@
 -- an ordinary refund, whatever has happened since this call.
 --
 -- Every try has a random idempotency key, because the old key would replay the rejection. The refund ID stays the
--- same while the remainder does, so overlapping tries make one refund. The pause after a try triples from 10 seconds,
+-- same while the debt does, so overlapping tries make one refund. The pause after a try triples from 10 seconds,
 -- and the tenth and last try comes after about 27 hours. A try counts even if its server dies before sending it.
 --
--- Locks: the order, then its refusal. If another transaction has locked the order, the function does nothing and
--- returns null.
+-- An account is also due when a client's time to retry an unsent refund is over. settle_payments then opens its case.
+--
+-- Locks: the order. If another transaction has locked it, the function does nothing and returns null.
 CREATE OR REPLACE FUNCTION payments.claim_refusal(p_merchant text, p_order_id text)
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -21,64 +22,57 @@ DECLARE
     c_pause   CONSTANT interval := interval '10 seconds';
     v_now     timestamptz;
     v_order   payments.orders;
-    v_refusal payments.refusals;
-    v_charge  payments.movements;
+    v_stored  payments.returns;
+    v_account payments.payment_account;
     v_failed  payments.movements;
-    v_next    record;
+    v_step    text;
     v_request jsonb := '{}'::jsonb;
 BEGIN
     SELECT * INTO v_order
       FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE SKIP LOCKED;
     v_now := clock_timestamp();
-    SELECT * INTO v_refusal
-      FROM payments.refusals AS r WHERE r.merchant = p_merchant AND r.order_id = v_order.order_id AND r.due_at <= v_now;
+    SELECT * INTO v_stored
+      FROM payments.returns AS r
+     WHERE r.merchant = p_merchant AND r.order_id = v_order.order_id AND (r.due_at <= v_now) IS TRUE;
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    SELECT * INTO STRICT v_charge
-      FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id;
-    v_next := payments.decide_refusal(p_refusal => v_refusal, p_charge => v_charge);
-    v_refusal.due_at := NULL;
+    v_account := payments.get_account(p_merchant => p_merchant, p_charge_id => v_stored.charge_id);
+    IF v_stored.refusal = 'automatic' AND v_account.is_due THEN
+        v_step := payments.decide_refusal(p_stored => v_stored, p_account => v_account);
+    END IF;
 
-    IF v_next.step = 'wait' THEN
-        v_refusal.due_at := v_now + c_pause;
-    ELSIF v_next.step = 'refund' THEN
-        v_refusal.tries := v_refusal.tries + 1;
-        v_refusal.refund_id := 'rf_' || payments.derive_digits(
-            p_parts => ARRAY[p_merchant, p_order_id, 'refusal', v_charge.provider, v_next.amount::text]);
+    IF v_step = 'wait' THEN
+        v_stored.due_at := v_now + c_pause;
+    ELSIF v_step = 'refund' THEN
+        v_stored.tries := v_stored.tries + 1;
+        v_stored.refund_id := 'rf_' || payments.derive_digits(
+            p_parts => ARRAY[p_merchant, p_order_id, 'refusal', v_stored.provider, v_account.owed::text]);
         -- After the last try, only allow time for it to start.
-        v_next := payments.decide_refusal(p_refusal => v_refusal, p_charge => v_charge);
-        v_refusal.paused_until := v_now + CASE WHEN v_next.step = 'not_started' THEN interval '1 minute'
-                                               ELSE c_pause * pow(3, v_refusal.tries - 1) END;
-        v_refusal.due_at := v_refusal.paused_until;
-        v_request := jsonb_build_object(
-            'refund_id', v_refusal.refund_id, 'amount', v_next.amount, 'provider', v_charge.provider,
-            'account', v_charge.account, 'key', 'refusal:' || gen_random_uuid()::text);
-    ELSIF v_next.step <> 'rest' THEN
+        v_step := payments.decide_refusal(p_stored => v_stored, p_account => v_account);
+        v_stored.paused_until := v_now + CASE WHEN v_step = 'not_started' THEN interval '1 minute'
+                                              ELSE c_pause * pow(3, v_stored.tries - 1) END;
+        SELECT jsonb_build_object('refund_id', v_stored.refund_id, 'amount', v_account.owed, 'provider', m.provider,
+                                  'account', m.account)
+          INTO v_request
+          FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_stored.charge_id;
+        v_request := v_request || jsonb_build_object('key', 'refusal:' || gen_random_uuid()::text);
+    ELSIF v_step IS NOT NULL THEN
         SELECT * INTO v_failed
           FROM payments.movements AS m
          WHERE m.merchant = p_merchant AND m.order_id = p_order_id
-           AND (v_next.step = 'not_started' AND coalesce(m.retry_of, m.movement_id) = v_refusal.refund_id
-                AND NOT m.superseded AND m.status = 'failed' AND m.amount = v_next.amount) IS TRUE;
-        IF FOUND THEN
-            PERFORM payments.emit_event(p_merchant => p_merchant, p_order_id => p_order_id, p_kind => 'refund_failed',
-                                        p_reference => v_failed.movement_id);
-            PERFORM payments.open_refund_case(
-                p_refund => v_failed, p_kind => 'refund_failed', p_code => v_failed.failure_code);
-        ELSE
-            PERFORM payments.open_case(
-                p_merchant => p_merchant, p_kind => 'refusal_blocked', p_order_id => p_order_id,
-                p_charge_id => v_charge.movement_id,
-                p_event_key => payments.derive_case_key(p_attempt => v_charge, p_kind => 'refusal_blocked'),
-                p_detail => jsonb_strip_nulls(jsonb_build_object(
-                    'provider', v_charge.provider, 'trade_no', v_charge.trade_no, 'amount', v_next.amount,
-                    'cause', v_next.step)));
-        END IF;
+           AND (v_step = 'not_started' AND coalesce(m.retry_of, m.movement_id) = v_stored.refund_id
+                AND NOT m.superseded AND m.status = 'failed' AND m.amount = v_account.owed) IS TRUE;
+        v_stored.refusal := CASE WHEN FOUND THEN 'failed' ELSE v_step END;
+        PERFORM payments.emit_event(p_merchant => p_merchant, p_order_id => p_order_id, p_kind => 'refund_failed',
+                                    p_reference => v_failed.movement_id)
+          WHERE v_stored.refusal = 'failed';
     END IF;
-    UPDATE payments.refusals AS r
-       SET due_at = v_refusal.due_at, paused_until = v_refusal.paused_until, tries = v_refusal.tries,
-           refund_id = v_refusal.refund_id
-     WHERE r.merchant = p_merchant AND r.order_id = p_order_id;
+    UPDATE payments.returns AS r
+       SET refusal = v_stored.refusal, due_at = v_stored.due_at, paused_until = v_stored.paused_until,
+           tries = v_stored.tries, refund_id = v_stored.refund_id
+     WHERE r.merchant = p_merchant AND r.order_id = p_order_id AND r.charge_id = v_stored.charge_id;
+    PERFORM payments.settle_payments(p_merchant => p_merchant, p_order_id => p_order_id);
     RETURN v_request;
 END;
 $function$;

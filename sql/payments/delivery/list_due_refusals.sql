@@ -1,4 +1,4 @@
--- Lists the refused orders whose refund the reconciler has to look at. It takes no lock, because claim_refusal checks
+-- Lists the orders with an account that the reconciler has to look at. It takes no lock, because claim_refusal checks
 -- each order again.
 CREATE OR REPLACE FUNCTION payments.list_due_refusals(
     p_providers text[],
@@ -20,7 +20,7 @@ BEGIN
     RETURN QUERY EXECUTE format($query$
         SELECT r.merchant, r.order_id FROM %s AS r
          WHERE r.due_at <= $1 AND r.provider = ANY ($2) ORDER BY r.due_at LIMIT $3
-    $query$, payments.build_node_source(p_table => 'payments.refusals', p_node => p_node))
+    $query$, payments.build_node_source(p_table => 'payments.returns', p_node => p_node))
     USING v_now, p_providers, p_batch;
 END;
 $function$;

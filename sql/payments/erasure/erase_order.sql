@@ -44,6 +44,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.erase_order(text, text, text, text) IS
-'Erases the metadata, subjects, payment links and saved card IDs of an order, of its charges and refunds, and of its events. Amounts, IDs and the
-journal stay. Returns erased; order_unknown; or charge_in_progress if a charge has no final status, and then nothing changed.
+'Erases the metadata, subjects, payment links, providers'' messages and saved card IDs of an order, of its charges and
+refunds, and of its events. Amounts, IDs and the journal stay.
+Returns erased; order_unknown; or charge_in_progress if a charge has no final status, and then nothing changed.
 p_actor and p_reason are for the journal. Raises IK014 if they are out of range.';

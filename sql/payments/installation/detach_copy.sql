@@ -26,7 +26,7 @@ BEGIN
     PERFORM payments.run_on_workers(p_query => format('UPDATE payments.installation SET installation_id = %L', v_id), p_all => true);
     DELETE FROM payments.order_lookups;
     DELETE FROM payments.reference_lookups;
-    DELETE FROM payments.refusals;
+    UPDATE payments.returns AS r SET owed = 0, due_at = NULL, refusal = replace(r.refusal, 'automatic', 'remainder');
     UPDATE payments.cases AS c SET resolved_at = v_now, resolved_by = 'detach-copy', reason = 'belongs to the original database' WHERE c.resolved_at IS NULL;
     UPDATE payments.orders AS o
        SET due_at = NULL, cancelled_at = coalesce(o.cancelled_at, v_now), fast_path = false,

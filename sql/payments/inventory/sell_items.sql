@@ -13,6 +13,7 @@ BEGIN
     IF NOT payments.take_stock(p_merchant => p_merchant, p_order_id => p_order_id) THEN
         PERFORM payments.open_case(p_merchant => p_merchant, p_kind => 'oversold', p_order_id => p_order_id, p_charge_id => p_charge_id,
                                    p_event_key => p_charge_id, p_detail => '{}');
+        PERFORM payments.settle_payments(p_merchant => p_merchant, p_order_id => p_order_id);
     END IF;
 END;
 $function$;

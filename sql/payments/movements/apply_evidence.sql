@@ -98,6 +98,15 @@ BEGIN
         PERFORM payments.apply_refund_effects(p_before => v_old, p_after => v_row, p_evidence => v_evidence);
     ELSE
         PERFORM payments.apply_charge_effects(p_before => v_old, p_after => v_row, p_evidence => v_evidence, p_auto_refund => p_auto_refund);
+        IF v_row.status = 'succeeded' AND v_evidence.dispute_event IS NOT NULL THEN
+            PERFORM payments.apply_dispute_event(
+                p_charge => v_row, p_event => v_evidence.dispute_event, p_evidence => v_evidence);
+        END IF;
+        IF v_evidence.received > 0 AND v_row.status <> 'succeeded'
+            OR v_row.status = 'succeeded' AND (v_old.submitted OR v_old.status = 'failed')
+        THEN
+            PERFORM payments.update_short_case(p_charge => v_row, p_received => v_evidence.received);
+        END IF;
     END IF;
     RETURN v_row;
 END;

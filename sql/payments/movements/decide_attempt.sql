@@ -83,7 +83,8 @@ BEGIN
         v_trade_no := CASE WHEN attempt.kind = 'charge' THEN evidence.trade_no ELSE evidence.refund_trade_no END;
         attempt.trade_no := CASE WHEN v_moved THEN coalesce(v_trade_no, attempt.trade_no) ELSE coalesce(attempt.trade_no, v_trade_no) END;
         attempt.saved_method := coalesce(attempt.saved_method, evidence.saved_method);
-        attempt.next_action := coalesce(nullif(attempt.next_action, '{}'), evidence.next_action, '{}');
+        attempt.next_action := CASE WHEN attempt.status = 'succeeded' THEN '{}'::jsonb -- It may hold a secret.
+                                    ELSE coalesce(nullif(attempt.next_action, '{}'), evidence.next_action, '{}') END;
         -- payable_until starts as the order's expiry, and the provider's expiry can only move it earlier. payonce
         -- closes the charge when the order expires, even if the provider would accept a later payment.
         attempt.payable_until := least(evidence.payable_until, attempt.payable_until);

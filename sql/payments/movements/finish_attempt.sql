@@ -62,7 +62,9 @@ BEGIN
 
     -- This fast path stores the two usual results of an order's first charge: succeeded and pending. A test checks that
     -- it agrees with apply_evidence.
-    IF p_status = 'succeeded' AND p_evidence ->> 'mark' = p_movement_id AND NOT p_evidence ? 'refunded' THEN
+    IF p_status = 'succeeded' AND p_evidence ->> 'mark' = p_movement_id
+        AND NOT p_evidence ?| '{refunded,dispute_event}'
+    THEN
         UPDATE payments.orders AS o
            SET status = 'paid', paid_charge_id = p_movement_id, open_charge_id = NULL, updated_at = v_now
          WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.open_charge_id = p_movement_id AND o.fast_path
@@ -109,8 +111,7 @@ BEGIN
                                          p_evidence => p_evidence, p_fence => p_fence, p_auto_refund => p_auto_refund);
     v_row := v_result.movement;
     IF v_row.status = p_status AND v_row.failure_kind IS DISTINCT FROM 'unsent' THEN
-        -- The response is now stored. For a refund, also set the row's fencing token to 0, which detaches the refund
-        -- from its idempotency key. A request that reuses the key after its TTL then counts as a new refund.
+        -- The response is now stored. For a refund, the fencing token 0 records that.
         IF v_row.fence = p_fence THEN
             v_row.due_at := payments.schedule_query(p_attempt => v_row);
             UPDATE payments.movements AS m

@@ -29,6 +29,8 @@ BEGIN
         ('{charge,refund}', '{processing,in_doubt,pending,unsent,refused}',   'returned',    'returned'),
         ('{charge}',        '{closed}',                                       'returned',    'returned'),
         ('{refund}',        '{succeeded}',                                    'returned',    'returned'),
+        -- The buyer's bank has sent the money back, and the provider will try again.
+        ('{refund}',        '{succeeded}',                                    'reopened',    'pending'),
         -- A dispute has the state succeeded if the merchant lost it, and refused if the merchant won. The bank can
         -- change either decision later.
         ('{dispute}',       '{processing}',                                   'pending',     'pending'),

@@ -16,6 +16,7 @@ DECLARE
     v_charge     payments.movements;
     v_refund     payments.movements;
     v_match      payments.match;
+    v_is_known   boolean;
 BEGIN
     IF p_attempt.kind = 'refund' THEN
         v_refund := p_attempt;
@@ -26,15 +27,23 @@ BEGIN
         v_charge := payments.find_charge(p_evidence => p_evidence);
     END IF;
 
+    -- If the reference is the charge ID, the provider holds it only as metadata, which people can edit. The provider's
+    -- ID then proves whose payment this is.
+    v_is_known := (v_charge.number = v_charge.movement_id
+                   AND v_charge.trade_no = ANY (p_evidence.other_ids || p_evidence.trade_no)) IS TRUE;
     v_match.outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'unknown'
+        -- A recorded payment takes its refunds and disputes, even if an operator accepted it with another amount.
+        WHEN v_charge.status = 'succeeded' AND v_charge.trade_no = p_evidence.trade_no AND p_evidence.source = 'webhook'
+            AND NOT v_charge.unmarked AND num_nonnulls(p_evidence.refund_amount, p_evidence.dispute_id) > 0
+            THEN 'matched'
         -- Detect a payment that another system made under our reference. The provider passes back the charge ID that
         -- it was sent (the mark). The last eight digits of a charge ID are a hash of the installation, merchant and
         -- order (see find_charge_owner), so all our charges of one order share them. A mark with other digits is
         -- therefore not ours. Skip this check for an external charge (a second payment on one payment page), because
         -- its ID was never sent to the provider.
         WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.origin <> 'external'
-            AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
+            AND NOT v_is_known AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
         WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'
         WHEN (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)
             AND (p_evidence.other_amount, p_evidence.other_currency) IS DISTINCT FROM (v_charge.amount, v_charge.currency) THEN 'amount_mismatch'
@@ -45,6 +54,7 @@ BEGIN
         --     of ours would have come back with it.
         --   - An earlier report about this charge was already classified as earlier_payment.
         WHEN p_evidence.mark IS NULL AND v_charge.status <> 'succeeded' AND p_evidence.paid_at IS NOT NULL
+            AND NOT v_is_known
             AND (p_evidence.paid_at < v_charge.created_at - c_clock_skew OR p_evidence.first_request OR v_charge.failure_code = 'earlier_payment')
             THEN 'earlier_payment'
         WHEN v_charge.status = 'succeeded' AND v_charge.trade_no <> p_evidence.trade_no THEN 'other_payment'

@@ -1,5 +1,6 @@
 -- Decides whether a client's retry may send an unresolved attempt again. It returns false if:
 --   - the provider accepts no further try under the attempt's reference (movements.spent is true);
+--   - the attempt is a refund that the payment's debt no longer covers (is_refund_covered);
 --   - the attempt is a charge that should already be closed (closes_at); or
 --   - the attempt is a charge, and another charge of the same order is debiting the buyer's account.
 --
@@ -10,24 +11,23 @@
 -- A refund can be sent again in four situations.
 --
 -- 1. A client retries an unresolved refund (processing or in_doubt) with the same key.
---   - payonce queries the provider first, and resends the same reference only after "not found".
+--   - payonce queries the provider first, and resends the same reference only after "not found", or if the provider
+--     lists a refund without a reference that may be this one.
 --   - If an earlier request may still be in flight, "not found" is not enough. The provider must also guarantee that
 --     the earlier request can no longer take effect, or payonce's policy for that provider must set ResendRefund
 --     (mayResend).
---   - The refund is resent even if the payment has since been disputed or refunded in the provider's dashboard,
---     because the client asked for it.
 --
 -- 2. The reconciler sends an unresolved or queued refund (claim_due_movement).
 --   - Both may_resend_refund (SQL) and mayResend (Go) must allow it, and the column movements.spent must be false.
 --   - The reconciler stops sending after it has claimed the refund 36 times. Claims that sent nothing count too.
---   - If a client requested the refund, the reconciler also stops when the payment is disputed or refunded in the
---     provider's dashboard, or when the database loses commits (weigh_loss).
+--   - It also stops when the debt no longer covers the refund, or, for a client's refund, when the database loses
+--     commits (weigh_loss).
 --   - Once the reconciler has stopped, the refund fails as soon as the provider proves, or an operator confirms, that
 --     it was not applied (weigh_evidence). That failure opens a case (settle_refund).
 --
 -- 3. A client requests a failed refund again, with the same refund ID and a new key. After an 'unsent' failure, the
 --    old key works too.
---   - The payment must have enough money left, and must have no open or lost dispute (start_refund). The refund also
+--   - The debt must cover the refund, and the payment must have no open or lost dispute (start_refund). The refund
 --     cannot start while it must wait for another refund of that payment (awaits_other_refund).
 --   - The provider is queried first if the failure is uncertain: the row is a legacy one, or
 --     the refund failed only because its in-flight window ended.
@@ -39,8 +39,6 @@
 --   - operator_refund_extra queues it. The reconciler sends the same reference, if the provider still accepts it.
 --
 -- Once the provider has accepted a refund, payonce does not send it again unless it later fails.
---
--- If a client reuses a completed key after it has expired, and gives no refund ID, the request is a new refund.
 CREATE OR REPLACE FUNCTION payments.may_send(p_order payments.orders, p_attempt payments.movements)
 RETURNS boolean
 LANGUAGE plpgsql
@@ -49,8 +47,10 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    IF p_attempt.spent OR p_attempt.kind = 'refund' THEN
-        RETURN NOT p_attempt.spent;
+    IF p_attempt.spent THEN
+        RETURN false;
+    ELSIF p_attempt.kind = 'refund' THEN
+        RETURN payments.is_refund_covered(p_refund => p_attempt);
     ELSIF payments.closes_at(p_order => p_order, p_charge => p_attempt) <= clock_timestamp() THEN
         RETURN false;
     END IF;

@@ -29,9 +29,6 @@ BEGIN
         v_row := payments.apply_evidence(
             p_merchant => p_merchant, p_movement_id => p_movement_id, p_fence => p_fence, p_auto_refund => p_auto_refund,
             p_evidence => v_evidence);
-        IF v_evidence.final AND v_row.failure_code = v_evidence.code THEN
-            PERFORM payments.review_final_rejection(p_merchant => p_merchant, p_movement_id => p_movement_id);
-        END IF;
     ELSE
         RAISE EXCEPTION 'p_evidence has no known result' USING ERRCODE = 'IK101';
     END IF;

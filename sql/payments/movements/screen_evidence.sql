@@ -1,6 +1,9 @@
 -- Checks that a provider's report is about this attempt. If the report is about another payment or refund, none of its
 -- facts are applied to the attempt. A case opens if that other payment or refund has moved money and needs review.
 --
+-- A report can make a charge succeed only if it has the payment's amount and currency, which an adapter gives only with
+-- the provider's success status. An operator's finding is the one exception.
+--
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.screen_evidence(p_attempt payments.movements, p_evidence payments.evidence)
 RETURNS payments.evidence
@@ -11,12 +14,19 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     v_outcome  text := (payments.match_attempt(p_evidence => p_evidence, p_attempt => p_attempt)).outcome;
-    v_case_key text := coalesce(p_evidence.refund_trade_no, p_evidence.trade_no, p_attempt.movement_id);
+    v_case_key text := coalesce(CASE WHEN p_attempt.kind = 'refund' THEN p_evidence.refund_trade_no END,
+                                p_evidence.trade_no, p_attempt.movement_id);
     v_evidence payments.evidence;
     v_detail   jsonb;
 BEGIN
     IF v_outcome = 'matched' THEN
-        RETURN p_evidence;
+        v_evidence := p_evidence;
+        IF p_attempt.kind = 'charge' AND p_attempt.status <> 'succeeded' AND p_evidence.result = 'succeeded'
+            AND p_evidence.source <> 'operator' AND num_nulls(p_evidence.amount, p_evidence.currency) > 0
+        THEN
+            v_evidence.result := 'unknown';
+        END IF;
+        RETURN v_evidence;
     END IF;
     v_evidence.source := p_evidence.source;
     v_evidence.result := 'unknown';

@@ -60,7 +60,7 @@ BEGIN
     END IF;
     SELECT jsonb_agg(to_jsonb(s.*)) INTO v_rows FROM (
         SELECT s.case_id, s.kind, s.order_id, s.merchant, s.charge_id, s.detail, d.due_at, s.opened_at, s.resolved_at,
-               s.resolved_by, s.reason
+               s.resolved_by, s.reason, s.written_off
           FROM payments.cases AS s
          CROSS JOIN LATERAL (SELECT (s.detail ->> 'respond_by')::timestamptz) AS d (due_at)
          CROSS JOIN LATERAL (SELECT (p_kind IS NULL OR s.kind = p_kind COLLATE "POSIX")

@@ -23,12 +23,7 @@ DECLARE
     v_charge   payments.movements;
     v_evidence payments.evidence;
 BEGIN
-    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
-    END IF;
-    IF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
-        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
-    END IF;
+    PERFORM payments.require_operator(p_actor => p_actor, p_reason => p_reason);
     PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     SELECT * INTO v_charge
       FROM payments.movements AS m
@@ -43,7 +38,7 @@ BEGIN
         RETURN 'submitted';
     ELSIF p_force IS NOT TRUE AND NOT EXISTS (
         SELECT 1 FROM payments.cases AS c
-         WHERE c.merchant = p_merchant AND c.order_id = p_order_id AND c.kind = 'charge_stuck' AND c.event_key = p_charge_id
+         WHERE c.merchant = p_merchant AND c.order_id = p_order_id AND c.kind = 'charge_stuck' AND c.charge_id = p_charge_id
            AND v_charge.stalled_since IS NOT NULL)
     THEN
         RETURN 'not_stuck';

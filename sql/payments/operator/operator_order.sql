@@ -9,14 +9,12 @@ SET enable_seqscan = off
 AS $function$
 DECLARE
     v_order     payments.orders;
-    v_paid      payments.movements;
-    v_sums      record;
+    v_payments  payments.payment_account[];
+    v_own       payments.payment_account;
     v_movements jsonb;
     v_cases     jsonb;
     v_story     jsonb;
-    v_delivery  record;
     v_next      record;
-    v_hold      jsonb;
 BEGIN
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.order_id = p_order_id AND (o.merchant = p_merchant OR p_merchant IS NULL AND NOT o.listed);
     IF NOT FOUND THEN
@@ -26,8 +24,8 @@ BEGIN
     -- matters when an operator double-clicks the refund button. The second request must find the first click's refund
     -- in the list. If it saw a higher sum without that refund, the console would report that somebody else had
     -- refunded the order.
-    SELECT * INTO v_paid FROM payments.movements AS m WHERE m.merchant = v_order.merchant AND m.movement_id = v_order.paid_charge_id;
-    v_sums := payments.sum_repayments(p_charge => v_paid);
+    v_payments := ARRAY(SELECT a FROM payments.list_payments(p_order => v_order) AS a);
+    v_own := CASE WHEN v_order.paid_charge_id IS NOT NULL THEN v_payments[1] END;
     SELECT coalesce(jsonb_object_agg(k.kind || 's', k.list), '{}') INTO v_movements
       FROM (SELECT m.kind, jsonb_agg(
                        to_jsonb(m.*) - ARRAY['order_id', 'merchant', 'next_action', 'fence', 'kind', 'of_id', 'parameter_hash', 'key_hash']
@@ -44,24 +42,18 @@ BEGIN
     END IF;
     SELECT coalesce(jsonb_agg(to_jsonb(e.*)), '[]') INTO v_story
       FROM payments.order_story(p_order_id => p_order_id, p_merchant => v_order.merchant) AS e;
-    v_delivery := payments.decide_delivery(p_order => v_order);
-    v_next := payments.decide_next_step(p_order => v_order);
-    SELECT jsonb_build_object('cause', h.cause, 'amount', h.remainder) INTO v_hold
-      FROM payments.describe_hold(p_order => v_order) AS h
-     WHERE v_order.paid_charge_id IS NOT NULL AND h.cause IS NOT NULL AND h.obstacle IS NULL AND NOT h.is_deferred;
-    -- This is a separate statement because, on Citus, a query on a shard cannot call a function that reads tables.
-    SELECT v_hold || jsonb_build_object('case_id', c.case_id) INTO v_hold
-      FROM payments.cases AS c
-     WHERE c.merchant = v_order.merchant AND c.order_id = p_order_id AND c.kind = 'order_held'
-     ORDER BY c.resolved_at DESC NULLS FIRST, c.case_id DESC
-     LIMIT 1;
+    v_next := payments.decide_next_step(p_order => v_order, p_account => v_own);
     RETURN to_jsonb(v_order) - 'withheld' || '{"charges": [], "refunds": [], "disputes": []}' || v_movements || jsonb_build_object(
         'items', (SELECT coalesce(jsonb_agg(to_jsonb(i.*) - ARRAY['order_id', 'merchant'] ORDER BY i.sku), '[]')
                     FROM payments.order_items AS i WHERE i.merchant = v_order.merchant AND i.order_id = p_order_id),
-        'deliverable', v_delivery.reason IS NULL, 'undeliverable_reason', v_delivery.reason,
-        'refunding', v_delivery.refunding, 'refund_due_at', v_next.due_at, 'next_step', v_next.step,
-        'kept_by', v_next.kept_by, 'hold', v_hold,
-        'refundable', v_sums.refundable, 'cases', v_cases, 'story', v_story);
+        'deliverable', v_own.status = 'paid' IS TRUE,
+        'undeliverable_reason', CASE WHEN v_order.refused_at IS NOT NULL THEN 'refused'
+                                     WHEN v_order.paid_charge_id IS NULL THEN 'unpaid' ELSE v_own.reason END,
+        'refunding', coalesce(v_own.underway + v_own.stranded, 0), 'refund_due_at', v_next.due_at,
+        'next_step', v_next.step, 'kept_by', v_next.kept_by,
+        'hold', CASE WHEN v_own.can_deliver THEN jsonb_build_object(
+            'case_id', coalesce(v_own.case_id, 0), 'amount', v_own.remainder, 'owed', v_own.owed) END,
+        'refundable', coalesce(v_own.refundable, 0), 'payments', v_payments, 'cases', v_cases, 'story', v_story);
 END;
 $function$;
 

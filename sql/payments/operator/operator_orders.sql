@@ -55,10 +55,8 @@ BEGIN
           INTO v_where
           FROM payments.list_disputed_charges(p_since => coalesce(v_since, p_from)) AS d;
     ELSIF p_status = 'owed' THEN
-        SELECT format('o.order_id = ANY (%L::text[]) AND o.merchant || chr(1) || o.order_id = ANY (%L::text[])',
-                      array_agg(d.order_id), array_agg(d.merchant || chr(1) || d.order_id))
-          INTO v_where
-          FROM payments.list_owed_orders() AS d;
+        RETURN payments.list_debts(p_merchant => p_merchant, p_provider => p_provider, p_from => v_from,
+                                   p_until => v_until, p_after => p_after, p_limit => p_limit, p_amounts => p_amounts);
     END IF;
     v_where := CASE
         WHEN v_where IS NOT NULL THEN v_where
@@ -110,7 +108,7 @@ BEGIN
                  ORDER BY o.at DESC, o.key DESC
                  LIMIT $7) AS r
         $query$, v_of) INTO v_rows USING coalesce(v_last, v_from), v_until, p_after, p_merchant,
-        nullif(nullif(p_status, 'disputed'), 'owed'), p_provider, p_limit, p_amounts;
+        nullif(p_status, 'disputed'), p_provider, p_limit, p_amounts;
     IF jsonb_array_length(v_rows) = p_limit THEN
         v_next := jsonb_build_object('at', v_rows -> -1 -> 'at', 'key', v_rows -> -1 -> 'key');
     ELSIF v_last IS NOT NULL THEN
@@ -124,5 +122,5 @@ COMMENT ON FUNCTION payments.operator_orders(text, text, text, timestamptz, time
 'For operators: at most p_limit orders (1 to 1000) as "rows", the newest first, of one merchant, status and provider and created from
 p_from until before p_until; null means no filter. "next" is p_after for the page that follows, null on the last one: a page of what
 is rare may have few rows or none, and others follow. p_amounts maps a currency to a range of minor units, such as "[100,200]";
-the empty key is for all other currencies. p_status may also be disputed, or owed (see list_owed_orders).
+the empty key is for all other currencies. p_status may also be disputed, or owed (see list_debts).
 Raises IK014 for a limit out of range.';

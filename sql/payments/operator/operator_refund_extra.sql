@@ -1,6 +1,5 @@
--- Queues a refund of the extra payment that a case is about. This is the same refund that the option `--second-payment
--- refund` would have made. Its reference is derived from the payment, so repeated requests refund only once. The case
--- is not resolved here, but later, when the refund succeeds.
+-- Queues a refund of what is owed of the extra payment that a case is about. This is the same refund that the option
+-- `--second-payment refund` would have made. The case is resolved when the provider accepts it.
 --
 -- Locks: the order, then the case, then the refund.
 CREATE OR REPLACE FUNCTION payments.operator_refund_extra(p_merchant text, p_case_id bigint, p_returned bigint, p_actor text)
@@ -13,13 +12,10 @@ SET enable_seqscan = off
 SET lock_timeout = '2s'
 AS $function$
 DECLARE
-    v_now     timestamptz;
     v_case    payments.cases;
     v_state   jsonb;
     v_charge  payments.movements;
     v_refund  payments.movements;
-    v_request payments.movements;
-    v_id      text;
     v_outcome text;
 BEGIN
     IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
@@ -31,10 +27,9 @@ BEGIN
     SELECT * INTO v_case FROM payments.cases AS c WHERE c.merchant = p_merchant AND c.case_id = p_case_id FOR NO KEY UPDATE;
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_case.charge_id;
     v_state := payments.describe_case_state(p_merchant => p_merchant, p_case_id => p_case_id);
-    v_id := payments.derive_automatic_refund_id(p_charge => v_charge);
     v_outcome := CASE
-        WHEN v_state ->> 'extra' IS NULL THEN 'gone'
         WHEN v_case.resolved_at IS NOT NULL THEN 'resolved'
+        WHEN v_state ->> 'extra' IS NULL THEN 'gone'
         WHEN v_state ->> 'extra' <> 'refundable' THEN v_state ->> 'extra'
         WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned THEN 'changed'
         -- If the charge began before a loss of commits, a refund of either of the order's two payments may have been
@@ -49,23 +44,11 @@ BEGIN
         RETURN jsonb_build_object('outcome', v_outcome);
     END IF;
 
-    v_now := clock_timestamp();
-    SELECT * INTO v_refund FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_id AND m.of_id = v_charge.movement_id;
-    IF FOUND THEN
-        -- This refund failed earlier. The reconciler will resend it under the same reference. If an earlier request may
-        -- still be in flight, the reconciler queries the provider first.
-        v_request.token := '';
-        v_refund := payments.resume_movement(p_attempt => v_refund, p_fence => v_refund.fence, p_lease => interval '0', p_request => v_request);
-        UPDATE payments.movements AS m
-           SET origin = 'automatic', sent_at = m.earlier_sent_at,
-               request_state = CASE WHEN m.earlier_sent_at IS NULL THEN 'unsent'::payments.request_state ELSE 'in_flight'::payments.request_state END
-         WHERE m.merchant = p_merchant AND m.movement_id = v_id;
-    ELSE
-        v_refund := payments.add_automatic_refund(p_charge => v_charge, p_now => v_now);
-    END IF;
+    v_refund := payments.add_automatic_refund(p_charge => v_charge, p_amount => (v_state ->> 'owed')::bigint);
     PERFORM payments.write_journal(p_attempt => v_refund, p_event => 'operator_refund_extra',
                                    p_detail => jsonb_build_object('actor', btrim(p_actor), 'case_id', p_case_id));
-    RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', v_id);
+    PERFORM payments.settle_payments(p_merchant => p_merchant, p_order_id => v_case.order_id);
+    RETURN jsonb_build_object('outcome', v_outcome, 'refund_id', v_refund.movement_id);
 END;
 $function$;
 

@@ -19,11 +19,7 @@ DECLARE
     v_order   payments.orders;
     v_outcome text;
 BEGIN
-    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
-    ELSIF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
-        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
-    END IF;
+    PERFORM payments.require_operator(p_actor => p_actor, p_reason => p_reason);
     PERFORM payments.require_local(p_merchant => p_merchant);
     SELECT * INTO v_order
       FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;

@@ -1,4 +1,6 @@
--- Resolves a case for an operator, and journals who did so and why.
+-- Resolves a case for an operator, and journals who did so and why. Resolving the case of a debt or hold writes off its
+-- amount. The operator may have returned that money without a record, so it counts as returned until
+-- operator_reopen_case.
 --
 -- Locks: the order, then the case.
 CREATE OR REPLACE FUNCTION payments.operator_resolve_case(p_case_id bigint, p_actor text, p_reason text)
@@ -9,21 +11,20 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_now  timestamptz := clock_timestamp();
-    v_case payments.cases;
+    v_now     timestamptz := clock_timestamp();
+    v_case    payments.cases;
+    v_order   payments.orders;
+    v_account payments.payment_account;
 BEGIN
-    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
-    END IF;
-    IF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
-        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
-    END IF;
+    PERFORM payments.require_operator(p_actor => p_actor, p_reason => p_reason);
 
     SELECT * INTO v_case FROM payments.cases AS c WHERE c.case_id = p_case_id;
-    PERFORM 1 FROM payments.orders AS o
-      WHERE o.merchant = v_case.merchant AND o.order_id = v_case.order_id FOR NO KEY UPDATE;
+    SELECT * INTO v_order
+      FROM payments.orders AS o WHERE o.merchant = v_case.merchant AND o.order_id = v_case.order_id FOR NO KEY UPDATE;
+    SELECT * INTO v_account FROM payments.list_payments(p_order => v_order) AS a WHERE a.case_id = p_case_id;
     UPDATE payments.cases AS c
-       SET resolved_at = v_now, resolved_by = btrim(p_actor), reason = btrim(p_reason)
+       SET resolved_at = v_now, resolved_by = btrim(p_actor), reason = btrim(p_reason),
+           written_off = nullif(v_account.at_stake, 0)
      WHERE c.merchant = v_case.merchant AND c.case_id = p_case_id AND c.resolved_at IS NULL
     RETURNING c.* INTO v_case;
     IF NOT FOUND THEN
@@ -34,9 +35,11 @@ BEGIN
     END IF;
     INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
     VALUES (v_case.merchant, v_case.order_id, v_case.charge_id, 'operator_resolve_case',
-            jsonb_build_object('case_id', p_case_id, 'kind', v_case.kind, 'actor', v_case.resolved_by, 'reason', v_case.reason), v_now);
-    IF payments.affects_delivery(p_kind => v_case.kind) THEN
-        PERFORM payments.review_delivery(p_merchant => v_case.merchant, p_order_id => v_case.order_id);
+            jsonb_strip_nulls(jsonb_build_object(
+                'case_id', p_case_id, 'kind', v_case.kind, 'actor', v_case.resolved_by, 'reason', v_case.reason,
+                'written_off', v_case.written_off)), v_now);
+    IF v_account.case_id IS NOT NULL OR v_case.kind = ANY (payments.list_case_kinds(p_trait => 'affects_account')) THEN
+        PERFORM payments.settle_payments(p_merchant => v_case.merchant, p_order_id => v_case.order_id);
     END IF;
     RETURN 'resolved';
 END;

@@ -1,6 +1,6 @@
 -- Reverses a repayment that an operator recorded, because the bank transfer came back or the record was a mistake. The
 -- repayment becomes a failed refund, so its amount is refundable again. As for other failed refunds, the merchant gets
--- a refund_failed event and a case of the same name opens.
+-- a refund_failed event, and the money is owed.
 --
 -- Locks: the order, then its movements.
 CREATE OR REPLACE FUNCTION payments.operator_reverse_repayment(
@@ -24,11 +24,7 @@ DECLARE
     v_row      payments.movements;
     v_evidence payments.evidence;
 BEGIN
-    IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
-        RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
-    ELSIF p_reason IS NULL OR char_length(btrim(p_reason)) NOT BETWEEN 1 AND 1000 THEN
-        RAISE EXCEPTION 'p_reason must say why, in 1 to 1000 characters' USING ERRCODE = 'IK014';
-    END IF;
+    PERFORM payments.require_operator(p_actor => p_actor, p_reason => p_reason);
     PERFORM payments.require_local(p_merchant => p_merchant);
     PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     SELECT * INTO v_row

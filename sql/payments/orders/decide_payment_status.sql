@@ -1,11 +1,12 @@
--- Decides what has become of the buyer's money, for an order that is not deliverable. Each charge that has not failed
--- gets a status, also an extra payment. The order gets the first of these that any of its charges has:
+-- Decides what has become of the buyer's money, for an order that is not deliverable. Each payment has the status of
+-- its account, also an extra one. The order gets the first of these that any of its charges has:
 --   under_review  Staff or the bank must decide.
 --   refunding     All that is left is on its way back, or payonce will send it by itself.
 --   confirming    The buyer may be paying at this moment, without doing anything more.
---   resolved      Money is left on record, and staff have closed its case.
+--   resolved      Staff have written off what is left.
 --   refunded      Refunds, repayments and lost disputes have returned everything.
--- An order without a payment is under_review while it has an open case, and otherwise confirming, closed or unpaid.
+-- An order without a payment is under_review while a case names it. Otherwise it is confirming, or closed once it takes
+-- no new charge, or unpaid.
 CREATE OR REPLACE FUNCTION payments.decide_payment_status(p_order payments.orders)
 RETURNS text
 LANGUAGE plpgsql
@@ -15,55 +16,43 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    c_owing  CONSTANT text[] := payments.list_case_kinds(p_trait => 'may_owe');
-    v_cases  record;
-    v_charge payments.movements;
-    v_sums   record;
-    v_step   text;
-    v_found  text[] := ARRAY[]::text[];
+    c_ranks   CONSTANT text[] := ARRAY['under_review', 'refunding', 'confirming', 'resolved', 'refunded'];
+    c_owing   CONSTANT text[] := payments.list_case_kinds(p_trait => 'may_owe');
+    v_cases   record;
+    v_charges record;
+    v_account payments.payment_account;
+    v_rank    int;
 BEGIN
-    SELECT bool_or(c.resolved_at IS NULL) AS is_open, bool_or(c.resolved_by IS NOT NULL) AS is_decided,
-           bool_or(c.resolved_at IS NULL AND c.kind = ANY (c_owing)) AS is_owing
-      INTO v_cases
-      FROM payments.cases AS c WHERE c.merchant = p_order.merchant AND c.order_id = p_order.order_id;
-    IF v_cases.is_owing THEN
+    -- A case about an order that did not exist yet is filed under the shared provider account.
+    SELECT count(*) > 0 AS is_open, bool_or(c.kind = ANY (c_owing)) AS is_owing INTO v_cases
+      FROM payments.cases AS c
+     WHERE c.order_id = p_order.order_id AND (c.resolved_at IS NULL) IS TRUE
+       AND c.merchant IN (p_order.merchant, CASE WHEN p_order.listed THEN p_order.merchant ELSE '' END);
+    SELECT bool_or(payments.blocks_order(p_charge => ROW(m.*))) AS is_debiting, bool_or(m.submitted) AS is_submitted,
+           bool_or(m.status = 'succeeded') AS is_paid
+      INTO v_charges
+      FROM payments.movements AS m
+     WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id
+       AND (m.kind = 'charge' AND m.status <> 'failed') IS TRUE;
+    IF v_cases.is_owing OR v_cases.is_open AND (v_charges.is_debiting OR v_charges.is_paid IS NOT TRUE) THEN
         RETURN 'under_review';
     END IF;
-    FOR v_charge IN
-        SELECT * FROM payments.movements AS m
-         WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id
-           AND (m.kind = 'charge' AND m.status <> 'failed') IS TRUE
-    LOOP
-        IF v_charge.status <> 'succeeded' THEN
-            CONTINUE WHEN payments.blocks_order(p_charge => v_charge) IS NOT TRUE;
-            v_found := v_found || CASE WHEN v_cases.is_open THEN 'under_review' ELSE 'confirming' END;
-            CONTINUE;
-        END IF;
-        v_sums := payments.sum_remainder(p_charge => v_charge);
-        IF v_sums.is_disputed AND (payments.sum_repayments(p_charge => v_charge)).final < v_charge.amount THEN
-            RETURN 'under_review';
-        ELSIF v_sums.remainder = 0 THEN
-            v_found := v_found || CASE WHEN v_sums.refunding > 0 THEN 'refunding' ELSE 'refunded' END;
-        ELSIF v_charge.movement_id = p_order.paid_charge_id THEN
-            -- decide_next_step reads a later snapshot, so none means that the refund has just succeeded.
-            v_step := (payments.decide_next_step(p_order => p_order)).step;
-            v_found := v_found || CASE
-                WHEN p_order.refused_at IS NOT NULL AND v_step IN ('refund_due', 'refunding', 'none') THEN 'refunding'
-                WHEN v_step = 'kept' THEN 'resolved' ELSE 'under_review' END;
-        ELSE
-            -- An extra payment always gets a refund or a case. A payment without either has succeeded since p_order
-            -- was read, which can happen on a Citus coordinator, where each query has its own snapshot.
-            v_found := v_found || CASE WHEN v_cases.is_open THEN 'under_review'
-                                       WHEN v_cases.is_decided THEN 'resolved' ELSE 'confirming' END;
-        END IF;
-    END LOOP;
-    RETURN CASE WHEN 'under_review' = ANY (v_found) THEN 'under_review'
-                WHEN 'refunding' = ANY (v_found) THEN 'refunding'
-                WHEN 'confirming' = ANY (v_found) THEN 'confirming'
-                WHEN 'resolved' = ANY (v_found) THEN 'resolved'
-                WHEN 'refunded' = ANY (v_found) THEN 'refunded'
-                WHEN v_cases.is_open THEN 'under_review'
-                WHEN p_order.status = 'closed' THEN 'closed' ELSE 'unpaid' END;
+    v_rank := CASE WHEN v_charges.is_debiting THEN array_position(c_ranks, 'confirming') END;
+    IF v_charges.is_paid THEN
+        FOR v_account IN SELECT * FROM payments.list_payments(p_order => p_order) LOOP
+            IF v_account.is_due AND (payments.decide_next_step(p_order => p_order, p_account => v_account)).step
+                IN ('recovering', 'case_due')
+            THEN
+                RETURN 'under_review';
+            END IF;
+            -- A Citus coordinator can find the order deliverable by now.
+            v_rank := least(v_rank, array_position(c_ranks, replace(v_account.status, 'paid', 'confirming')));
+        END LOOP;
+    END IF;
+    RETURN coalesce(c_ranks[v_rank], CASE
+        WHEN p_order.status = 'closed' OR p_order.cancelled_at IS NOT NULL
+            OR p_order.expires_at <= clock_timestamp() AND v_charges.is_submitted IS NOT TRUE THEN 'closed'
+        ELSE 'unpaid' END);
 END;
 $function$;
 

@@ -11,24 +11,18 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_state    payments.order_state := jsonb_populate_record(NULL::payments.order_state, to_jsonb(p_order));
-    v_delivery record;
+    v_state   payments.order_state := jsonb_populate_record(NULL::payments.order_state, to_jsonb(p_order));
+    v_account payments.payment_account;
 BEGIN
-    IF payments.is_plainly_paid(p_order => p_order) THEN
-        v_state.deliverable := true;
-        v_state.refunding := 0::bigint;
-        v_state.disputed := 0::bigint;
-        RETURN v_state;
+    IF p_order.paid_charge_id IS NULL THEN
+        v_state.undeliverable_reason := CASE WHEN p_order.refused_at IS NULL THEN 'unpaid' ELSE 'refused' END;
+    ELSIF NOT payments.is_plainly_paid(p_order => p_order) THEN
+        v_account := payments.get_account(p_merchant => p_order.merchant, p_charge_id => p_order.paid_charge_id);
+        v_state.undeliverable_reason := v_account.reason;
     END IF;
-    v_delivery := payments.decide_delivery(p_order => p_order);
-    v_state.deliverable := v_delivery.reason IS NULL;
-    v_state.undeliverable_reason := v_delivery.reason;
-    v_state.refunding := v_delivery.refunding;
-    SELECT coalesce(sum(m.amount), 0)::bigint INTO v_state.disputed
-      FROM payments.movements AS m
-     WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id AND m.of_id = p_order.paid_charge_id
-       AND (m.kind = 'dispute') IS TRUE
-       AND m.status IN ('pending', 'succeeded');
+    v_state.deliverable := v_state.undeliverable_reason IS NULL;
+    v_state.refunding := coalesce(v_account.underway + v_account.stranded, 0);
+    v_state.disputed := coalesce(v_account.lost + v_account.contested, 0);
     RETURN v_state;
 END;
 $function$;

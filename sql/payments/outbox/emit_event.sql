@@ -27,7 +27,7 @@ BEGIN
      WHERE e.merchant = p_merchant AND e.order_id = p_order_id;
     -- Each event is recorded only once, with these exceptions. A refund or dispute event may repeat if the opposite
     -- result came in between. debit_failed may repeat because a buyer can start one bank debit after another on the
-    -- same charge, and dispute_reduced because each one has a new amount. review_delivery sends order_deliverable once
+    -- same charge, and dispute_reduced because each one has a new amount. settle_payments sends order_deliverable once
     -- per change.
     IF v_earlier > 0 AND p_kind NOT IN ('debit_failed', 'dispute_reduced', 'order_deliverable')
         AND (v_last_kind = p_kind OR p_kind <> ALL (c_reversible)) THEN

@@ -31,7 +31,7 @@ BEGIN
            count(*) FILTER (WHERE m.kind <> 'charge'), min(m.due_at) FILTER (WHERE m.kind <> 'charge')
       INTO due_charges, oldest_due_charge, due_refunds, oldest_due_refund
       FROM payments.movements AS m WHERE m.due_at <= v_now;
-    SELECT count(*), min(r.due_at) INTO v_refusals, v_oldest FROM payments.refusals AS r WHERE r.due_at <= v_now;
+    SELECT count(*), min(r.due_at) INTO v_refusals, v_oldest FROM payments.returns AS r WHERE r.due_at <= v_now;
     due_refunds := due_refunds + v_refusals;
     oldest_due_refund := least(oldest_due_refund, v_oldest);
     SELECT count(*), min(e.created_at) INTO undelivered, oldest_effect

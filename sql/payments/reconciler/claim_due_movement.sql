@@ -76,7 +76,6 @@ BEGIN
                expires_at = v_now + greatest(v_key.expires_at - v_key.locked_at, p_lease)
          WHERE k.scope = p_merchant AND k.key = v_key.key
         RETURNING k.fence INTO v_task.fence;
-        PERFORM payments.report_unseen_failure(p_refund => v_row);
     ELSIF v_row.status IN ('succeeded', 'failed') AND v_row.rechecks = 0 THEN
         v_task.task := 'skip';
         v_row.due_at := NULL;

@@ -1,5 +1,5 @@
 -- Counts the extra payments whose automatic refund the provider has not accepted within an hour. Every retry changes
--- updated_at, so the age comes from created_at. A refund without a result always has a due_at.
+-- updated_at, so the age comes from created_at.
 CREATE OR REPLACE FUNCTION payments.count_late_extra_payments(OUT refunds bigint, OUT oldest timestamptz)
 LANGUAGE plpgsql
 VOLATILE
@@ -11,10 +11,13 @@ AS $function$
 DECLARE
     v_before timestamptz := clock_timestamp() - interval '1 hour';
 BEGIN
-    SELECT count(*), min(m.created_at) INTO refunds, oldest
-      FROM payments.movements AS m
-     WHERE m.due_at IS NOT NULL AND m.origin = 'automatic'
-       AND (m.status IN ('processing', 'in_doubt') AND m.created_at < v_before) IS TRUE;
+    -- With a join, the planner could start from the movements.
+    SELECT count(*), min(w.since) INTO refunds, oldest
+      FROM (SELECT (SELECT min(m.created_at) FROM payments.movements AS m
+                     WHERE m.merchant = r.merchant AND m.order_id = r.order_id AND m.of_id = r.charge_id
+                       AND (m.origin = 'automatic' AND m.status IN ('processing', 'in_doubt')) IS TRUE)
+              FROM payments.returns AS r WHERE r.owed > 0) AS w (since)
+     WHERE w.since < v_before;
 END;
 $function$;
 

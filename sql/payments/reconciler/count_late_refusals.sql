@@ -15,7 +15,7 @@ BEGIN
     SELECT count(*), min(w.refused_at) INTO orders, oldest
       FROM (SELECT (SELECT o.refused_at FROM payments.orders AS o
                      WHERE o.merchant = r.merchant AND o.order_id = r.order_id)
-              FROM payments.refusals AS r WHERE r.owed IS NOT FALSE) AS w (refused_at)
+              FROM payments.returns AS r WHERE r.owed > 0 AND r.refusal IS NOT NULL) AS w (refused_at)
      WHERE w.refused_at < v_before;
 END;
 $function$;

@@ -43,7 +43,6 @@ BEGIN
         RETURNING m.* INTO v_row;
         EXIT WHEN FOUND;
     END LOOP;
-    PERFORM payments.mark_eventful(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
 
     FOR v_failed IN
         SELECT * FROM payments.movements AS f
@@ -54,6 +53,14 @@ BEGIN
         PERFORM payments.link_lost_retries(p_failed => v_failed, p_prefix => p_prefix);
         SELECT * INTO v_row FROM payments.movements AS m WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
     END LOOP;
+    PERFORM payments.promise_return(p_refund => v_row);
+    -- This explains the refund that an extra payment had when it was reported. An order's own hold waits for staff.
+    UPDATE payments.returns AS r
+       SET hold = NULL
+     WHERE r.merchant = p_charge.merchant AND r.order_id = p_charge.order_id AND r.charge_id = p_charge.movement_id
+       AND r.hold = 'refunded_at_provider' AND NOT EXISTS (
+           SELECT 1 FROM payments.orders AS o
+            WHERE o.merchant = r.merchant AND o.order_id = r.order_id AND o.paid_charge_id = r.charge_id);
     RETURN v_row;
 END;
 $function$;

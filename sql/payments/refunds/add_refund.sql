@@ -13,6 +13,7 @@ CREATE OR REPLACE FUNCTION payments.add_refund(
     p_failed  payments.movements,
     p_prefix  text,
     p_lease   interval,
+    p_adds    bigint,
     p_lost_at timestamptz DEFAULT NULL
 )
 RETURNS payments.movement_result
@@ -55,7 +56,8 @@ BEGIN
         UPDATE payments.movements AS m SET superseded = true WHERE m.merchant = p_order.merchant AND m.movement_id = p_failed.movement_id;
     END IF;
     PERFORM payments.write_journal(p_attempt => v_row, p_event => 'refund_started');
-    PERFORM payments.review_delivery(p_merchant => p_order.merchant, p_order_id => p_order.order_id);
+    PERFORM payments.promise_return(p_refund => v_row, p_adds => p_adds) WHERE p_adds IS NOT NULL;
+    PERFORM payments.settle_payments(p_merchant => p_order.merchant, p_order_id => p_order.order_id);
 
     IF p_lost_at IS NOT NULL THEN
         UPDATE payments.movements AS m SET earlier_sent_at = greatest(m.earlier_sent_at, p_lost_at)
@@ -66,6 +68,7 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.add_refund(payments.orders, payments.movements, payments.movements, payments.movements, text, interval, timestamptz) IS
+COMMENT ON FUNCTION payments.add_refund(payments.orders, payments.movements, payments.movements, payments.movements, text, interval, bigint, timestamptz) IS
 'Internal: stores or reopens the attempt for p_request. p_failed: the latest attempt of the same refund, if there is one.
+p_adds: as in promise_return, or null if the refund has its promise.
 p_lost_at: a lost request with the same reference may be in flight since then, so a refusal of this one proves nothing.';

@@ -1,7 +1,11 @@
--- Updates the order, its cases and its events after a refund's state has changed.
+-- Updates the order, its cases and its events after a provider has reported on a refund.
 --
 -- The caller has locked the order.
-CREATE OR REPLACE FUNCTION payments.apply_refund_effects(p_before payments.movements, p_after payments.movements, p_evidence payments.evidence)
+CREATE OR REPLACE FUNCTION payments.apply_refund_effects(
+    p_before   payments.movements,
+    p_after    payments.movements,
+    p_evidence payments.evidence
+)
 RETURNS void
 LANGUAGE plpgsql
 VOLATILE
@@ -9,48 +13,60 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_before text := p_before.status::text;
-    v_now    timestamptz := clock_timestamp();
+    v_refund  payments.movements := p_after;
+    v_charge  payments.movements;
+    v_account payments.payment_account;
+    v_moved   boolean := p_after.status <> 'in_doubt'
+        AND (p_after.status, p_after.failure_kind) IS DISTINCT FROM (p_before.status, p_before.failure_kind);
 BEGIN
-    IF (p_after.status, p_after.failure_kind) IS DISTINCT FROM (p_before.status, p_before.failure_kind) AND p_after.status <> 'in_doubt' THEN
-        IF p_before.status = 'failed' AND p_after.status <> 'failed' AND p_before.origin IN ('client', 'automatic')
-            AND p_before.request_state = 'settled'
-        THEN
-            -- Our record says that the refund failed and that no request is in flight. Yet the provider reports the
-            -- refund as pending or succeeded. There are two explanations:
-            --   - If the database has lost commits since the failure, assume that they included a retry of this
-            --     refund. The report is the normal result of that retry, so pass 'processing' as the previous status.
-            --   - Otherwise the provider applied the failed refund late, so pass 'failed'. settle_refund then checks
-            --     whether another refund was made in the meantime, which may have repaid the buyer twice.
-            v_before := CASE WHEN (payments.weigh_loss(p_charge => NULL, p_refund => p_before)).lost_at > p_before.updated_at
-                             THEN 'processing' ELSE 'failed' END;
-        END IF;
-        IF p_after.status = 'failed' THEN
-            PERFORM payments.link_lost_retries(p_failed => p_after, p_prefix => p_evidence.prefix);
-        END IF;
-        PERFORM payments.settle_refund(p_refund => p_after, p_before => v_before, p_unattended => p_evidence.unattended);
-    ELSIF p_evidence.unattended THEN
-        PERFORM payments.report_unseen_failure(p_refund => p_after);
+    -- A refund that has succeeded keeps the destination that it had then.
+    IF p_after.status = 'pending' OR v_moved THEN
+        v_refund.destination := CASE
+            WHEN p_after.status = 'failed' THEN NULL
+            WHEN p_evidence.to_merchant OR p_before.destination = 'merchant' THEN 'merchant'
+            WHEN p_after.status = 'pending' AND (p_evidence.undelivered OR p_before.destination = 'waiting')
+                THEN 'waiting' END;
     END IF;
-    IF p_evidence.undelivered AND p_after.status = 'pending' THEN
-        PERFORM payments.open_refund_case(p_refund => p_after, p_kind => 'refund_undelivered', p_code => p_evidence.code);
+    IF v_refund.destination IS DISTINCT FROM p_before.destination THEN
+        UPDATE payments.movements AS m
+           SET destination = v_refund.destination
+         WHERE m.merchant = p_after.merchant AND m.movement_id = p_after.movement_id;
+        -- Staff have closed the case of an undelivered refund, and that refund has now reached the buyer.
+        UPDATE payments.cases AS c
+           SET written_off = nullif(greatest(c.written_off - p_after.amount, 0), 0)
+         WHERE c.merchant = p_after.merchant AND c.order_id = p_after.order_id
+           AND (c.kind = 'refund_undelivered' AND starts_with(c.event_key || '#', p_after.movement_id || '#')
+                AND p_after.status = 'succeeded' AND v_refund.destination IS NULL) IS TRUE;
+        PERFORM payments.write_journal(p_attempt => v_refund, p_event => 'refund_redirected')
+          WHERE v_refund.destination = 'merchant';
+        v_moved := true;
     END IF;
-    IF p_before.status = 'pending' AND p_before.updated_at < v_now - interval '7 days' THEN
-        -- A provider can report a refund as pending for weeks, for example until the merchant adds funds. Such a refund
-        -- is not stalled, so update_stuck_case leaves it alone. updated_at is when the refund became pending.
-        IF p_after.status <> 'pending' THEN
-            UPDATE payments.cases AS c
-               SET resolved_at = v_now
-             WHERE c.merchant = p_after.merchant AND c.order_id = p_after.order_id AND c.kind = 'refund_stuck'
-               AND c.event_key = p_after.movement_id || '#pending' AND c.resolved_at IS NULL;
-        ELSIF p_after.stalled_since IS NULL AND p_after.request_state <> 'unsent' THEN
-            PERFORM 1 FROM payments.cases AS c
-              WHERE c.merchant = p_after.merchant AND c.order_id = p_after.order_id AND c.kind = 'refund_undelivered'
-                AND c.event_key = p_after.movement_id;
-            IF NOT FOUND THEN
-                PERFORM payments.open_refund_case(p_refund => p_after, p_kind => 'refund_stuck');
+
+    IF v_moved AND p_after.status = 'failed' THEN
+        PERFORM payments.link_lost_retries(p_failed => p_after, p_prefix => p_evidence.prefix);
+        -- The rejection says that money has gone back in another way. Record it if its amount is known. Otherwise
+        -- nobody knows what is owed, unless a known dispute explains it.
+        IF p_evidence.rejection IN ('refunded', 'unexplained') THEN
+            SELECT * INTO STRICT v_charge
+              FROM payments.movements AS m WHERE m.merchant = p_after.merchant AND m.movement_id = p_after.of_id;
+            v_account := payments.sum_returns(p_charge => v_charge);
+            IF v_account.lost + v_account.contested = 0 AND NOT payments.record_refunded_total(
+                p_charge => v_charge,
+                p_total => CASE WHEN p_evidence.rejection = 'refunded' THEN v_charge.amount::bigint
+                                ELSE p_evidence.refunded_total END)
+            THEN
+                PERFORM payments.open_account(
+                    p_merchant => p_after.merchant, p_charge_id => p_after.of_id, p_hold => 'refunded_at_provider');
             END IF;
         END IF;
+    END IF;
+    IF v_moved THEN
+        PERFORM payments.settle_refund(
+            p_refund => v_refund, p_before => p_before.status::text, p_unattended => p_evidence.unattended,
+            p_is_final => p_evidence.rejection = 'final');
+    END IF;
+    IF p_before.status = 'pending' AND p_before.updated_at < clock_timestamp() - interval '7 days' THEN
+        PERFORM payments.update_stuck_case(p_attempt => v_refund);
     END IF;
 END;
 $function$;

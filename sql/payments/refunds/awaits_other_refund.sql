@@ -4,7 +4,7 @@
 -- The exception is an earlier refund that cannot be sent again under its reference (spent is true), for example
 -- because Stripe keeps replaying a stored 500. No retry can resolve such a refund, and it may stay without a result
 -- for a day. To avoid blocking all refunds for that long, only new refunds of the same amount wait for it.
--- sum_repayments still reserves the earlier refund's amount.
+-- The account still reserves the earlier refund's amount.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.awaits_other_refund(p_charge payments.movements, p_amount bigint)

@@ -18,7 +18,7 @@ BEGIN
             -- Some providers use the payment's ID as the ID of each of its refunds. Such an ID cannot tell the refunds
             -- apart, so do not match on it.
             OR m.trade_no IN (p_evidence.refund_number, p_evidence.refund_trade_no) AND m.trade_no IS DISTINCT FROM p_charge.trade_no
-               AND (m.origin IN ('automatic', 'external') OR coalesce(p_evidence.refund_number, m.trade_no) = m.trade_no))
+               AND (m.origin <> 'legacy' OR coalesce(p_evidence.refund_number, m.trade_no) = m.trade_no))
      ORDER BY m.trade_no = p_evidence.refund_trade_no IS TRUE DESC
      LIMIT 1;
     RETURN v_refund;

@@ -13,17 +13,9 @@ DECLARE
 BEGIN
     IF p_refund.spent OR p_refund.inquiries >= c_max_sends OR p_refund.origin NOT IN ('client', 'automatic') THEN
         RETURN false;
-    ELSIF p_refund.origin = 'automatic' THEN
-        RETURN true;
-    ELSIF (payments.weigh_loss(p_charge => NULL, p_refund => p_refund)).needs_client THEN
-        RETURN false;
     END IF;
-    -- Since this refund was created, a dispute or a refund outside payonce may have returned the same money. A resend
-    -- could then repay the buyer twice.
-    PERFORM 1 FROM payments.movements AS m
-      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.of_id = p_refund.of_id
-        AND (m.origin IN ('external', 'manual') AND m.status <> 'failed' AND m.created_at > p_refund.created_at) IS TRUE;
-    RETURN NOT FOUND;
+    RETURN NOT (payments.weigh_loss(p_charge => NULL, p_refund => p_refund)).needs_client
+        AND payments.is_refund_covered(p_refund => p_refund);
 END;
 $function$;
 

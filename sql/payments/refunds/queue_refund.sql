@@ -20,8 +20,6 @@ BEGIN
     RETURNING m.* INTO v_row;
     v_row := payments.apply_transition(p_attempt => v_row, p_evidence => v_evidence);
     PERFORM payments.write_journal(p_attempt => v_row, p_event => 'refund_queued');
-    -- An earlier failure of this refund may have opened a case. settle_refund resolves that case, so that no operator
-    -- refunds the buyer again while the refund is queued.
     PERFORM payments.settle_refund(p_refund => v_row, p_before => 'processing');
     RETURN v_row;
 END;

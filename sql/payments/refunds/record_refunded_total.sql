@@ -19,6 +19,9 @@ DECLARE
     v_evidence payments.evidence;
     v_row      payments.movements;
 BEGIN
+    IF p_total IS NULL THEN
+        RETURN false;
+    END IF;
     SELECT least(p_total, p_charge.amount) - coalesce(sum(m.amount) FILTER (WHERE m.status IN ('pending', 'succeeded')), 0)::bigint,
            bool_or(m.status IN ('processing', 'in_doubt') AND m.request_state <> 'unsent')
       INTO v_amount, v_unclear
@@ -37,12 +40,15 @@ BEGIN
         -- Clear that ID, so that the row can match any of those refunds on a statement.
         UPDATE payments.movements AS m SET trade_no = NULL WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
     END IF;
-    v_evidence.source := 'webhook';
     v_evidence.result := 'succeeded';
-    PERFORM payments.apply_evidence(p_merchant => v_row.merchant, p_movement_id => v_row.movement_id, p_evidence => v_evidence);
+    v_row := payments.apply_transition(p_attempt => v_row, p_evidence => v_evidence);
+    PERFORM payments.write_journal(p_attempt => v_row, p_event => 'refund_succeeded',
+                                   p_detail => jsonb_build_object('trade_no', v_row.trade_no));
+    PERFORM payments.settle_refund(p_refund => v_row, p_before => 'processing');
     RETURN true;
 END;
 $function$;
 
 COMMENT ON FUNCTION payments.record_refunded_total(payments.movements, bigint, text) IS
-'Internal: records the difference as an external refund. False: the total may include a refund of ours that has no result yet.';
+'Internal: records the difference as an external refund. False: the total is null, or may include a refund of ours
+that has no result yet.';

@@ -22,7 +22,8 @@ CREATE OR REPLACE FUNCTION payments.start_refund(
     p_gaps         jsonb DEFAULT NULL,
     p_listed       text DEFAULT NULL,
     p_queried      text DEFAULT NULL,
-    p_lost_waits   jsonb DEFAULT NULL
+    p_lost_waits   jsonb DEFAULT NULL,
+    p_pays_debt    boolean DEFAULT false
 )
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -40,8 +41,10 @@ DECLARE
     v_request   payments.movements;
     v_row       payments.movements;
     v_adopted   payments.movements;
+    v_id        text;
     v_prefix    text;
-    v_sums      record;
+    v_account   payments.payment_account;
+    v_adds      bigint;
     v_loss      record;
     v_in_flight interval;
     v_outcome   text;
@@ -52,17 +55,6 @@ BEGIN
     v_claim := guard.claim(p_scope => p_merchant, p_key => p_key, p_request_path => p_request_path,
                            p_request_hash => p_request_hash, p_lease => p_lease,
                            p_ttl => p_ttl, p_recovers => true);
-    IF v_claim.outcome = 'mismatch' AND p_refund_id IS NULL THEN
-        -- If this key has already made this refund, a new key would make it again. Return the refund, so that the
-        -- client is told not to retry. With a refund ID, a new key is safe.
-        SELECT * INTO v_row
-          FROM payments.movements AS m
-         WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.kind = 'refund') IS TRUE
-           AND (m.idempotency_key = p_key AND m.amount = p_amount AND m.status <> 'failed') IS TRUE;
-        IF FOUND THEN
-            RETURN payments.build_result(p_outcome => 'mismatch', p_attempt => v_row);
-        END IF;
-    END IF;
     IF v_claim.outcome <> 'claimed' THEN
         RETURN payments.claim_failure_result(p_claim => v_claim, p_merchant => p_merchant, p_key => p_key, p_order_id => p_order_id,
                                              p_token => CASE WHEN p_again THEN p_token END, p_lease => p_lease);
@@ -85,14 +77,14 @@ BEGIN
         RETURN payments.reject_request(p_request => v_request, p_outcome => 'order_unknown', p_attempt => NULL);
     END IF;
 
-    -- Find the current attempt of this refund, if there is one. If the request has no refund_id, look for an attempt
-    -- that this key started and that never got a stored response. Such an attempt counts even if the key has expired
-    -- or been released since.
+    -- Find the current attempt of this refund, if there is one. Without a refund_id, the key and the amount name it,
+    -- even if the key has expired or been released since.
+    v_id := payments.derive_refund_id(p_order_id => p_order_id, p_request => v_request);
     SELECT * INTO v_row
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND (m.kind = 'refund') IS TRUE AND NOT m.superseded
-       AND (coalesce(m.retry_of, m.movement_id) = p_refund_id OR m.origin = 'legacy' AND m.number = p_refund_id
-            OR p_refund_id IS NULL AND m.fence <> 0 AND m.idempotency_key = p_key AND m.amount = p_amount)
+       AND (coalesce(m.retry_of, m.movement_id) = v_id OR m.origin = 'legacy' AND m.number = p_refund_id
+            OR p_refund_id IS NULL AND m.amount = p_amount AND (m.idempotency_key = p_key OR m.key_hash = md5(p_key)))
      ORDER BY m.created_at DESC
      LIMIT 1;
     IF (v_row.movement_id IS NULL OR v_row.origin IN ('external', 'legacy') OR v_row.status = 'failed') AND v_charge.movement_id IS NOT NULL THEN
@@ -102,7 +94,15 @@ BEGIN
             RETURN payments.build_result(p_outcome => 'claimed', p_fence => v_claim.fence, p_attempt => v_adopted);
         END IF;
     END IF;
-    v_sums := payments.sum_repayments(p_charge => v_charge);
+    IF v_charge.movement_id IS NOT NULL THEN
+        v_account := payments.describe_payment(p_order => v_order, p_charge => v_charge);
+    END IF;
+    -- A new refund makes a promise, and so does one whose invalid amount is corrected. Any other retry has its promise.
+    IF v_row.movement_id IS NULL OR v_row.amount <> p_amount THEN
+        v_adds := CASE WHEN p_refund_id IS NULL OR p_pays_debt THEN 0::bigint ELSE p_amount END;
+    ELSIF v_row.status = 'failed' THEN
+        PERFORM payments.promise_retry(p_refund => v_row);
+    END IF;
     v_loss := payments.weigh_loss(p_charge => v_charge, p_refund => v_row, p_waits => p_lost_waits);
     v_in_flight := greatest(v_loss.in_flight_until - clock_timestamp(), interval '0');
 
@@ -111,15 +111,13 @@ BEGIN
     ELSIF v_row.idempotency_key = p_key AND v_row.failure_kind IS DISTINCT FROM 'unsent' THEN
         PERFORM payments.mark_claim(p_request => v_request);
         RETURN payments.resume_request(p_order => v_order, p_attempt => v_row, p_fence => v_claim.fence, p_lease => p_lease);
-    ELSIF v_row.status IN ('pending', 'succeeded') OR v_row.status = 'failed' AND payments.is_refund_replaced(
-        p_merchant => p_merchant, p_order_id => p_order_id, p_refund_id => coalesce(v_row.retry_of, v_row.movement_id))
-    THEN
+    ELSIF v_row.status IN ('pending', 'succeeded') THEN
         v_outcome := 'refund_exists';
     ELSIF v_charge.movement_id IS NULL THEN
         v_outcome := 'order_not_paid';
     ELSIF v_row.of_id <> v_charge.movement_id THEN
         v_outcome := 'refund_mismatch';
-    ELSIF v_sums.running AND (v_row.status IN ('processing', 'in_doubt') OR p_amount > v_sums.refundable
+    ELSIF v_account.running > 0 AND (v_row.status IN ('processing', 'in_doubt') OR p_amount > v_account.refundable
                               OR payments.awaits_other_refund(p_charge => v_charge, p_amount => p_amount))
     THEN
         v_outcome := 'refund_in_progress';
@@ -137,9 +135,11 @@ BEGIN
         -- because its in-flight window ended. The provider may have applied the refund after all, so the caller must
         -- query the provider before the refund is sent again.
         v_outcome := 'query_first';
-    ELSIF v_sums.disputed > 0 THEN
+    ELSIF v_account.lost + v_account.contested > 0 THEN
         v_outcome := 'charge_disputed';
-    ELSIF p_amount > v_sums.refundable THEN
+    ELSIF v_adds IS NULL AND NOT payments.is_refund_covered(p_refund => v_row) THEN
+        v_outcome := CASE WHEN v_account.running > 0 THEN 'refund_in_progress' ELSE 'refund_exists' END;
+    ELSIF p_amount > v_account.refundable THEN
         v_outcome := 'refund_exceeds_capture';
     END IF;
     IF v_outcome IS NOT NULL THEN
@@ -162,8 +162,10 @@ BEGIN
         v_result.retry_after_ms := ceil(extract(epoch FROM v_wait) * 1000)::int;
         RETURN v_result;
     END IF;
+    PERFORM payments.retract_promise(p_refund => v_row) WHERE v_row.amount <> p_amount;
     v_result := payments.add_refund(p_order => v_order, p_charge => v_charge, p_request => v_request, p_failed => v_row, p_lease => p_lease,
-                                    p_prefix => v_prefix, p_lost_at => CASE WHEN v_in_flight > interval '0' THEN v_loss.lost_at END);
+                                    p_prefix => v_prefix, p_adds => v_adds,
+                                    p_lost_at => CASE WHEN v_in_flight > interval '0' THEN v_loss.lost_at END);
     v_result.recovered := v_result.outcome = 'claimed' AND v_loss.ask_first;
     -- Do not queue the refund if an earlier request under its reference may be in flight (earlier_sent_at). A queued
     -- refund counts as never sent, but this one may have reached the provider, which must be queried now.
@@ -176,12 +178,11 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, text, bigint, jsonb, jsonb, interval, interval, boolean, text, jsonb,
-                                          text, text, jsonb) IS
+                                          text, text, jsonb, boolean) IS
 'Claims the key and starts a refund of a paid order. Without p_refund_id, one is derived. Outcomes beside those of guard.claim:
   claimed                 as in start_charge. movement is the refund, charge its payment.
   query_first             query movement at its provider, call record_evidence, and call again with its ID as p_queried.
-  mismatch                movement is set if the request has no refund ID, and its key has already made this refund.
-  look_first              as in start_charge.
+    look_first              as in start_charge.
   list_first              commits may be lost: apply the provider''s list of the refunds of the payment in movement, and call
                           again with p_listed: applied, or no_list if the provider has none and was asked about the references from
                           plan_retry_lookup. A list that is read before retry_after_ms has passed may lack a refund in flight,
@@ -191,10 +192,11 @@ COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, t
   order_not_paid          nothing was captured.
   refund_exceeds_capture  the refunds would exceed the payment.
   refund_mismatch         the refund ID belongs to another payment or amount.
-  refund_exists           the refund was made under another key, see movement; or it has failed and is_refund_replaced.
+  refund_exists           the refund was made under another key, see movement; or it has failed, and is no longer owed.
   refund_in_progress      another refund of the order has no result yet, or is too recent; retry after retry_after_ms.
   charge_disputed         the payment is disputed.
 After all but claimed, the key is free again. p_accounts: {account: {"prefix": text}}. p_token: random,
 and the same when p_again says that the response to this same call was lost. p_gaps: {provider: least interval between two refunds
 of one payment}. p_lost_waits: as p_waits of weigh_loss.
+p_pays_debt: a new refund pays a debt first, as one without p_refund_id does.
 A refund that is claimed as pending is queued for the reconciler, and only needs its response.';

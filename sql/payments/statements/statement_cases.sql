@@ -11,6 +11,8 @@ SET jit = off
 AS $function$
 DECLARE
     c_most    CONSTANT int := 200;
+    -- Other kinds change no account, so an import need not lock their orders.
+    c_kinds   CONSTANT text[] := payments.list_case_kinds(p_trait => 'affects_account');
     v_now     timestamptz := clock_timestamp();
     v_context jsonb := jsonb_build_object('provider', p_provider, 'account', nullif(p_account, ''));
     v_wanted  record;
@@ -49,12 +51,16 @@ BEGIN
             PERFORM payments.open_case(
                 p_merchant => coalesce(v_wanted.merchant, p_account), p_kind => v_wanted.kind, p_order_id => v_wanted.order_id,
                 p_charge_id => v_wanted.movement_id, p_event_key => v_wanted.event_key, p_detail => v_wanted.detail);
+            IF v_wanted.kind = ANY (c_kinds) THEN
+                PERFORM payments.settle_payments(
+                    p_merchant => coalesce(v_wanted.merchant, p_account), p_order_id => v_wanted.order_id);
+            END IF;
         ELSIF v_case.resolved_at IS NOT NULL OR v_case.detail <> v_wanted.detail THEN
             UPDATE payments.cases AS c
                SET resolved_at = NULL, reason = NULL, detail = v_wanted.detail
              WHERE c.merchant = v_case.merchant AND c.case_id = v_case.case_id AND c.resolved_by IS NULL;
-            IF FOUND AND payments.affects_delivery(p_kind => v_case.kind) THEN
-                PERFORM payments.review_delivery(p_merchant => v_case.merchant, p_order_id => v_case.order_id);
+            IF FOUND AND v_case.kind = ANY (c_kinds) THEN
+                PERFORM payments.settle_payments(p_merchant => v_case.merchant, p_order_id => v_case.order_id);
             END IF;
         END IF;
     END LOOP;
@@ -65,8 +71,8 @@ BEGIN
     LOOP
         UPDATE payments.cases AS c SET resolved_at = v_now, reason = 'the statements no longer differ'
          WHERE c.merchant = v_case.merchant AND c.case_id = v_case.case_id AND c.resolved_at IS NULL;
-        IF payments.affects_delivery(p_kind => v_case.kind) THEN
-            PERFORM payments.review_delivery(p_merchant => v_case.merchant, p_order_id => v_case.order_id);
+        IF v_case.kind = ANY (c_kinds) THEN
+            PERFORM payments.settle_payments(p_merchant => v_case.merchant, p_order_id => v_case.order_id);
         END IF;
     END LOOP;
 END;

@@ -58,6 +58,9 @@ BEGIN
         -- A dispute that the merchant won is stored with the status failed. A partly won one has "reinstated".
         v_line.difference := CASE WHEN NOT FOUND OR p_line.kind = 'dispute_won' AND v_attempt.status <> 'failed'
                                                     AND v_attempt.reinstated IS NULL THEN 'disputed' END;
+        IF v_line.difference IS NOT NULL THEN -- A status query of the payment shows its dispute.
+            v_line.queried_at := coalesce(p_line.queried_at, p_now);
+        END IF;
     ELSIF v_match.outcome = 'unknown_refund' AND v_charge.failure_kind = 'returned' THEN
         v_line.difference := NULL; -- our cancel returned the payment
     ELSIF v_match.outcome = 'unknown_refund' AND p_line.difference IN ('unsettled', 'awaited')

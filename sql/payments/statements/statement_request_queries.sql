@@ -21,7 +21,10 @@ BEGIN
          WHERE l.provider = p_provider AND l.account = p_account AND l.in_force AND l.difference IS NOT NULL AND l.queried_at = p_now
          ORDER BY l.at
     LOOP
-        IF v_line.movement_id IS NULL THEN
+        IF v_line.kind IN ('dispute', 'dispute_won') THEN
+            PERFORM payments.request_status_query(
+                p_attempt => (payments.statement_find_attempt(p_line => v_line)).charge);
+        ELSIF v_line.movement_id IS NULL THEN
             PERFORM payments.request_reference_lookup(
                 p_account => p_account, p_provider => p_provider, p_number => v_line.number, p_trade_no => v_line.trade_no,
                 p_refund_number => CASE WHEN v_line.kind = 'refund' THEN v_line.refund_no END,

@@ -58,7 +58,6 @@ BEGIN
                 v_id, 'dispute', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_id,
                 false, v_amount, p_charge.currency, 'processing', p_evidence.dispute_id, 'external', v_now, v_now)
             RETURNING m.* INTO v_old;
-            PERFORM payments.mark_eventful(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
         ELSIF p_evidence.reported_at < v_old.queried_at THEN
             RETURN;
         END IF;
@@ -99,7 +98,7 @@ BEGIN
      WHERE c.merchant = p_charge.merchant AND c.order_id = p_charge.order_id AND c.charge_id = p_charge.movement_id AND c.resolved_at IS NULL
        AND (c.kind = ANY (c_warnings) AND (starts_with(p_event, 'dispute_') OR p_event = 'warning_closed' AND c.event_key = p_evidence.dispute_id)
             OR c.kind = 'dispute' AND p_event IN ('dispute_won', 'dispute_lost') AND c.event_key = p_evidence.dispute_id);
-    PERFORM payments.review_cases(p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id);
+    PERFORM payments.settle_payments(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
 END;
 $function$;
 

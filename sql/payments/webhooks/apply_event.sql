@@ -21,7 +21,9 @@ DECLARE
     v_order   payments.orders;
     v_id      text;
 BEGIN
-    IF v_match.outcome NOT IN ('matched', 'other_payment') THEN
+    IF v_match.outcome NOT IN ('matched', 'other_payment')
+        OR v_match.outcome = 'other_payment' AND p_evidence.result = 'succeeded' AND p_evidence.amount IS NULL
+    THEN
         PERFORM payments.apply_evidence(p_merchant => v_charge.merchant, p_movement_id => v_charge.movement_id, p_evidence => p_evidence);
         RETURN CASE WHEN v_match.outcome = 'foreign' THEN 'foreign' ELSE 'recorded' END;
     ELSIF v_charge.direct AND v_charge.debiting AND NOT v_charge.submitted AND p_event = 'paid' THEN
@@ -74,7 +76,10 @@ BEGIN
     v_charge := payments.apply_evidence(p_merchant => v_charge.merchant, p_movement_id => v_charge.movement_id, p_evidence => v_payment,
                                         p_auto_refund => p_auto_refund);
 
-    IF v_charge.status <> 'succeeded' OR p_evidence.result <> 'succeeded' OR p_event IN ('paid', 'finished') THEN
+    IF v_charge.status <> 'succeeded' AND p_evidence.result = 'succeeded' AND p_evidence.amount IS NULL THEN
+        PERFORM payments.request_status_query(p_attempt => v_charge); -- The event only suggests a payment.
+        RETURN 'recorded';
+    ELSIF v_charge.status <> 'succeeded' OR p_evidence.result <> 'succeeded' OR p_event IN ('paid', 'finished') THEN
         RETURN 'applied';
     ELSIF starts_with(p_event, 'refund_') THEN
         RETURN CASE WHEN payments.apply_refund_event(p_charge => v_charge, p_event => p_event, p_evidence => p_evidence)

@@ -27,7 +27,7 @@ BEGIN
     UPDATE payments.movements AS m
        SET status = 'succeeded', trade_no = p_evidence.trade_no, request_state = 'settled', due_at = NULL,
            failure_code = NULL, failure_message = NULL, failure_advice = NULL, needs_buyer = false, rechecks = 0,
-           unmarked = false, paid_at = v_paid_at, updated_at = v_now
+           unmarked = false, next_action = '{}', paid_at = v_paid_at, updated_at = v_now
      WHERE m.merchant = p_charge.merchant AND m.movement_id = p_charge.movement_id
        AND (m.status = 'pending' AND NOT (m.direct OR m.debiting OR m.submitted) AND m.unused IS NOT TRUE
             AND m.reversal_sent_at IS NULL AND m.stalled_since IS NULL

@@ -21,16 +21,18 @@ DECLARE
 BEGIN
     v_evidence.kind := 'refund';
     v_evidence.result := CASE WHEN p_event = 'refund_failed' THEN 'returned'
-                              WHEN p_event IN ('refund_pending', 'refund_undelivered') THEN 'pending' ELSE 'succeeded' END;
+                              WHEN p_event IN ('refund_partial', 'refund_full') THEN 'succeeded' ELSE 'pending' END;
     v_evidence.undelivered := p_event = 'refund_undelivered';
     v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => p_charge);
     v_refund := v_match.refund;
+    IF p_event = 'refund_reopened' AND v_refund.status = 'succeeded' THEN
+        v_evidence.result := 'reopened';
     -- A refund_pending event is usually ignored, because the stored state may be newer than the event. It is applied
     -- in two situations:
     --   - payonce does not know the refund.
     --   - The refund is stored as failed (unsent or refused), and its reference can be used again. The event then
     --     means that the refund was sent again, and that the database lost the record of that retry.
-    IF p_event = 'refund_pending' AND v_match.outcome <> 'unknown_refund'
+    ELSIF p_event IN ('refund_pending', 'refund_reopened') AND v_match.outcome <> 'unknown_refund'
         AND (v_refund.failure_kind IN ('unsent', 'refused') AND NOT v_refund.spent) IS NOT TRUE
     THEN
         RETURN true;
@@ -62,6 +64,14 @@ BEGIN
     END IF;
 
     IF v_match.outcome = 'unknown_refund' THEN
+        -- An event without a reference may be about a refund of ours whose response has not been stored yet.
+        PERFORM 1 FROM payments.movements AS m
+          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
+            AND (p_evidence.refund_number IS NULL AND p_evidence.refund_trade_no IS NOT NULL AND m.kind = 'refund'
+                 AND m.status IN ('processing', 'in_doubt') AND m.amount = p_evidence.refund_amount) IS TRUE;
+        IF FOUND THEN
+            RETURN false;
+        END IF;
         -- A refund without key_hash may have been retried in the same row, under a new
         -- reference. The first reference remains as the row's movement_id. An event with that reference is about the
         -- failed try, so ignore it.
@@ -137,4 +147,5 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.apply_refund_event(payments.movements, text, payments.evidence) IS
-'Internal: records a refund that a webhook reports. False: its total cannot be explained yet, so the webhook must come again.';
+'Internal: records a refund that a webhook reports. False: it or its total may belong to a refund that has no result
+yet, so the webhook must come again.';

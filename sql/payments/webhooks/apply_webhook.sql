@@ -36,12 +36,13 @@ DECLARE
     v_effect   text;
     v_is_early boolean;
 BEGIN
-    -- An event about a refund or a dispute also proves that the payment succeeded.
+    -- An event about a refund or a dispute may be the first news of its payment. screen_evidence decides that.
     v_evidence.result := CASE
         WHEN p_event = 'waiting' THEN 'unknown'
         WHEN p_event = 'failed' THEN 'declined'
         WHEN p_event = 'closed' THEN 'closed'
         WHEN p_event IN ('paid', 'finished', 'refund_partial', 'refund_full', 'refund_failed', 'refund_undelivered', 'refund_pending',
+                         'refund_reopened',
                          'dispute_opened', 'dispute_won', 'dispute_lost', 'bank_inquiry', 'fraud_warning', 'warning_closed') THEN 'succeeded' END;
     IF v_evidence.result IS NULL THEN
         RAISE EXCEPTION 'p_event is not a known webhook event' USING ERRCODE = 'IK101';
@@ -55,6 +56,13 @@ BEGIN
     v_evidence.conclusive := true;
     IF p_event = 'paid' AND num_nulls(v_evidence.amount, v_evidence.currency) > 0 THEN
         v_evidence.amount := 0; -- A payment without an amount or currency must not match any order.
+    END IF;
+
+    -- An event that has only a provider's ID is usually another system's. It then leaves no row.
+    IF num_nonnulls(v_evidence.number, v_evidence.mark) = 0 THEN
+        IF (payments.find_charge(p_evidence => v_evidence)).movement_id IS NULL THEN
+            RETURN 'foreign';
+        END IF;
     END IF;
 
     -- The request hash covers only the event's key. Times and signatures differ between two deliveries, and would turn a duplicate
@@ -110,7 +118,8 @@ COMMENT ON FUNCTION payments.apply_webhook(text, text, jsonb, text, interval, bo
 'Applies one verified webhook, once per provider account and p_event_key within p_ttl. Acknowledge it after applied, duplicate, recorded
 (not applied; a case is open if money moved) and foreign (another system''s). After conflict, mismatch or an error, have it delivered again.
 p_event: waiting (query the provider), paid, finished, failed, closed, refund_partial, refund_full, refund_failed, refund_undelivered,
-refund_pending (adds a lost refund), dispute_opened, dispute_won, dispute_lost, bank_inquiry, fraud_warning or warning_closed.
+refund_pending (adds a lost refund), refund_reopened (the same, or a succeeded refund is pending again),
+dispute_opened, dispute_won, dispute_lost, bank_inquiry, fraud_warning or warning_closed.
 p_evidence: fields of
 payments.evidence. p_prefix: the start of this account''s references. p_auto_refund as in finish_attempt.
 p_scope: on Citus the merchant, so that key and order are on one worker.';

@@ -13,7 +13,12 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_order_id text := coalesce(p_evidence.order_id, p_evidence.number);
+    -- The reference of an order's first charge is our prefix and the order's ID.
+    v_order_id text := coalesce(
+        p_evidence.order_id,
+        CASE WHEN starts_with(p_evidence.number, p_prefix)
+             THEN nullif(substr(p_evidence.number, char_length(p_prefix) + 1), '') END,
+        p_evidence.number);
     v_ours     boolean := payments.owns_charge_id(p_charge_id => p_evidence.mark, p_prefix => p_prefix, p_order_id => p_evidence.order_id);
     v_merchant text;
 BEGIN

@@ -154,7 +154,7 @@ func (s *shop) listPaymentStatuses() (calls []call) {
 	const closeCase = `SELECT payments.operator_resolve_case(
 		(SELECT case_id FROM payments.cases WHERE order_id = $1 AND resolved_at IS NULL), 'ann', 'kept')`
 	hold := run("SELECT payments.operator_record_repayment('shop', $1, 'bank', 1000, 'ann', 'asked')",
-		"SELECT payments.operator_reverse_repayment('shop', $1, 'bank', 'ann', 'a mistake')", closeCase)
+		"SELECT payments.operator_reverse_repayment('shop', $1, 'bank', 'ann', 'a mistake')")
 	debit := run("UPDATE payments.movements SET debiting = true WHERE order_id = $1")
 	orders := map[string]func() string{
 		"unpaid":       func() string { return s.charge("shop", s.name(), code) },

@@ -8,7 +8,7 @@ DECLARE
     v_step   interval;
 BEGIN
     FOREACH v_table IN ARRAY '{payments.orders, payments.order_items, payments.movements, payments.journal,
-        payments.outbox, payments.cases, payments.refusals, payments.provider_ids, payments.search_terms,
+        payments.outbox, payments.cases, payments.returns, payments.provider_ids, payments.search_terms,
         payments.summaries, guard.idempotency_keys}'::text[]
     LOOP
         -- Older keys would have been purged.

@@ -203,9 +203,6 @@ func (s *shop) grow(orders int, step time.Duration) {
 	s.post("/v1/orders/"+s.create()+"/cancel", "")
 	s.exec("UPDATE payments.orders SET expires_at = now(), due_at = now() WHERE order_id = $1", s.create())
 	s.reconcile()
-	// A refusal is looked at once more after its refund. Otherwise, every copy would be due.
-	s.exec("UPDATE payments.refusals SET due_at = now(), paused_until = now()")
-	s.reconcile()
 	s.deliver()
 	for range 3 {
 		s.pay()
@@ -219,7 +216,7 @@ func (s *shop) grow(orders int, step time.Duration) {
 	require.Equal(s.t, "20 closed,paid,partially_refunded,refunded 2 0 0", s.read(`
 		SELECT concat_ws(' ', count(*), string_agg(DISTINCT status, ','),
 		       (SELECT count(resolved_at) FROM payments.cases), (SELECT count(due_at) FROM payments.movements),
-		       (SELECT count(due_at) FROM payments.refusals))
+		       (SELECT count(due_at) FROM payments.returns))
 		  FROM payments.orders`))
 	s.exec(multiplySQL)
 	s.exec("SELECT pg_temp.multiply($1, $2)", orders/seedOrders-1, step)

@@ -30,10 +30,10 @@ type emptyAccount struct {
 	queries *atomic.Int64
 }
 
-func (a emptyAccount) Query(context.Context, psp.Trade) psp.Result {
+func (a emptyAccount) Query(context.Context, psp.Trade) psp.ChargeResult {
 	a.queries.Add(1)
 	time.Sleep(200 * time.Millisecond)
-	return psp.Result{Verdict: psp.NotFound}
+	return psp.Response{Verdict: psp.NotFound}.ForCharge()
 }
 
 // offerOrders looks up new orders in a recovery window. It starts a number of them at once in each interval. It returns

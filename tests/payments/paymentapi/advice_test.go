@@ -14,7 +14,6 @@ import (
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/operator/timeline"
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
 )
@@ -107,7 +106,7 @@ func TestAdviceFollowsRefundsAndDisputes(t *testing.T) {
 		{stripeElement, false, "refund_fails dispute dispute_won", []string{"refund_failed refund_again"}},
 		{stripeElement, true, "dispute", []string{"dispute contest"}},
 		{stripeElement, true, "dispute refund_succeeds", []string{"dispute contest"}},
-		{stripeElement, false, "dispute refund_fails", []string{"refund_failed await_dispute", "dispute contest_or_accept"}},
+		{stripeElement, false, "dispute refund_fails", []string{"dispute contest_or_accept"}},
 		{stripeElement, true, "dispute dispute_lost", nil},
 		{stripeElement, false, "dispute dispute_lost", []string{"refunded_twice investigate"}},
 		{stripeElement, true, "dispute dispute_lost refund_succeeds", []string{"refunded_twice investigate"}},
@@ -134,20 +133,21 @@ func TestAdviceFollowsRefundsAndDisputes(t *testing.T) {
 	}
 }
 
-func TestAdviceCountsAnOlderRefundThatWasSentLater(t *testing.T) {
+func TestRetryOfOneRefundLeavesAnotherOwed(t *testing.T) {
 	t.Parallel()
-	for _, failed := range []int{400, 1000} {
+	for failed, owed := range map[int]int64{400: 400, 1000: 700} {
 		t.Run(strconv.Itoa(failed), func(t *testing.T) {
 			t.Parallel()
 			gateway := &refundGateway{lose: 1, verdict: psp.Transient}
-			p := newPurchase(t, stripeElement, withProvider(func(p psp.Provider) psp.Provider { return gatedRefunds{p, gateway} }))
+			p := newPurchase(t, stripeElement,
+				withProvider(func(p psp.Provider) psp.Provider { return gatedRefunds{p, gateway} }))
 			p.complete()
 			p.expect(p.refund("k1", "older"), http.StatusBadGateway)
 			p.expect(p.refundAmount("k2", "newer", failed), http.StatusCreated)
 			p.actAndReport("refund_fails")
-			p.expectActions("refund_failed refund_again")
 			p.expect(p.refund("k1", "older"), http.StatusCreated)
-			require.Contains(t, p.expectActions("refund_failed compare_refunds"), "older")
+			p.expectActions("refund_failed refund_again")
+			require.Equal(t, owed, p.readOrder().SumOwed())
 		})
 	}
 }
@@ -159,15 +159,12 @@ func TestAdviceNamesTheRefundThatMayHaveReplacedAFailedOne(t *testing.T) {
 	p.expect(p.refund("k1", "r1"), http.StatusCreated)
 	p.actAndReport("refund_fails")
 	p.expectActions("refund_failed refund_again")
-	require.NoError(t, p.simulator.RefundInCardDashboard("stripe", p.tradeNo(), 300))
-	p.deliver(p.takeWebhooks())
-	require.Contains(t, p.expectActions("refund_failed compare_refunds"), p.readOrder().Refunds[1].RefundID)
-
-	require.NoError(t, p.simulator.StartRefundInCardDashboard("stripe", p.tradeNo(), 700))
-	p.deliver(p.takeWebhooks())
-	p.expectActions("refund_failed await_refund")
-	p.actAndReport("refund_succeeds")
-	p.expectActions()
+	p.expect(p.refund("k2", "r2"), http.StatusCreated)
+	require.Contains(t, p.expectActions("refund_failed compare_refunds"), "(r2)")
+	require.Equal(t, operator.OrderDelivered, p.deliverHeld(p.readOrder().Hold))
+	p.expectAccount("paid", nil)
+	p.expectDeliverable(0)
+	p.expect(p.refund("k3", "r1"), http.StatusConflict, "code", "refund_exists")
 }
 
 func TestDisputeOfAnExtraPaymentWithdrawsItsRefund(t *testing.T) {
@@ -226,10 +223,12 @@ func TestRecordedRepaymentCompletesAFailedRefund(t *testing.T) {
 		p.expectActions("refund_failed " + string(casetext.RefundAgain))
 		calls := p.calls("refund")
 
-		require.Equal(t, operator.RepaymentResult{Outcome: "recorded", RefundID: "r1"}, p.recordRepayment("r1", 300))
-		require.Equal(t, operator.RepaymentResult{Outcome: "exists", RefundID: "r1"}, p.recordRepayment("r1", 300))
+		require.Equal(t, operator.RepaymentResult{Outcome: "recorded", RefundID: "r1", ChargeID: *p.readOrder().PaidChargeID},
+			p.recordRepayment("r1", 300))
+		require.Equal(t, operator.RepaymentResult{Outcome: "exists", RefundID: "r1", ChargeID: *p.readOrder().PaidChargeID},
+			p.recordRepayment("r1", 300))
 		require.Equal(t, "reference_used", p.recordRepayment("r1", 200).Outcome)
-		require.Equal(t, "exceeds_payment", p.recordRepayment("other", 701).Outcome)
+		require.Equal(t, "exceeds_payment", p.recordRepayment("other", 1001).Outcome)
 		p.expectActions()
 		p.expectOrder("status", "partially_refunded", "refunded", 300)
 		p.expectEvents("refund_notice", 1)
@@ -277,7 +276,8 @@ func TestRecordedRepaymentReplacesAQueuedRefund(t *testing.T) {
 	rest := refundBody("order1", "r2", 700)
 	p.expect(p.post("/v1/refunds", "k2", rest), http.StatusCreated, "status", "pending")
 
-	require.Equal(t, operator.RepaymentResult{Outcome: "recorded", RefundID: "r2"}, p.recordRepayment("transfer-1", 700))
+	require.Equal(t, operator.RepaymentResult{Outcome: "recorded", RefundID: "r2", ChargeID: *p.readOrder().PaidChargeID},
+		p.recordRepayment("transfer-1", 700))
 	p.advance(61 * time.Second)
 	p.expect(p.get("/v1/refunds/r2"), http.StatusOK, "status", "succeeded", "manual", true)
 	p.expect(p.post("/v1/refunds", "k3", rest), http.StatusConflict, "code", "refund_exists")
@@ -320,7 +320,7 @@ func TestReversedRecordAdvisesNoRefundThatNobodyPromised(t *testing.T) {
 		id := p.recordRepayment("transfer-1", 300).RefundID
 		_, err := p.desk().ReverseRepayment(t.Context(), p.readOrder(), operator.Repayment{Reference: "transfer-1", Actor: "Ann", Reason: "wrong order"})
 		require.NoError(t, err)
-		require.Contains(t, p.expectActions("refund_failed check_repayment"), "If the record was a mistake, close this case.")
+		require.Contains(t, p.expectActions("refund_failed check_repayment"), "If the record was a mistake, record")
 
 		p.fail("refund", "pending", 1)
 		p.expect(p.post("/v1/refunds", "owed", refundBody("order1", id, 300)), http.StatusCreated, "status", "pending")
@@ -348,24 +348,13 @@ func TestRefundAfterTheRefundPeriodIsRepaidInAnotherWay(t *testing.T) {
 		p.complete()
 		p.age(370 * 24 * time.Hour)
 		p.expect(p.refund("k1", "r1"), http.StatusPaymentRequired)
-		require.Contains(t, timeline.Next(i18n.Locale{}, p.readOrder()), "repay in another way")
+		require.Contains(t, p.expectActions("refund_failed repay_outside"), "in another way")
 		require.Equal(t, "r1", p.recordRepayment("transfer-1", 300).RefundID)
-		require.NotContains(t, timeline.Next(i18n.Locale{}, p.readOrder()), "repay")
+		p.expectAccount("paid", nil)
 	})
 }
 
-func TestRepaymentWaitsForARefundInDoubt(t *testing.T) {
-	t.Parallel()
-	p := newPurchase(t, stripeElement)
-	p.start()
-	require.Equal(t, "order_not_paid", p.recordRepayment("transfer-1", 300).Outcome)
-	p.actAndReport("pay")
-	p.fail("refund", "drop_then_apply", 50)
-	p.expect(p.refund("k1", "r1"), http.StatusGatewayTimeout)
-	require.Equal(t, "refund_in_progress", p.recordRepayment("transfer-1", 300).Outcome)
-}
-
-func TestRefundedAtProviderClosesOnceItsRefundIsKnown(t *testing.T) {
+func TestRefundedAtProviderClosesOnceAllIsKnownToBeBack(t *testing.T) {
 	t.Parallel()
 	for event, status := range map[string]string{"refund_full": "refunded", "refund_failed": "paid"} {
 		t.Run(event, func(t *testing.T) {
@@ -375,11 +364,12 @@ func TestRefundedAtProviderClosesOnceItsRefundIsKnown(t *testing.T) {
 			p.act("pay")
 			require.NoError(t, p.simulator.RefundInWalletDashboard("wechat", "order1", 1000))
 			p.advance(time.Minute)
-			p.expectActions("refunded_at_provider investigate")
+			p.expectActions("refunded_at_provider decide_hold")
 			p.exec(`SELECT payments.apply_webhook('event-1', $1, jsonb_build_object(
 				'provider', 'wechat', 'number', 'order1', 'refund_number', 'portal-1', 'refund_amount', 1000))`, event)
 			p.expectOrder("status", status)
-			require.Zero(t, p.sum("SELECT count(*) FROM payments.cases WHERE kind = 'refunded_at_provider' AND resolved_at IS NULL"))
+			// The refund that failed need not be the one that the provider had reported.
+			p.expectCases(map[string][]string{"refund_failed": {"refunded_at_provider"}}[event]...)
 		})
 	}
 }

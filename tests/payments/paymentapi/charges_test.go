@@ -109,7 +109,7 @@ type held struct {
 	once             sync.Once
 }
 
-func (p *held) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *held) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	p.once.Do(func() { close(p.running) })
 	<-p.release
 	return p.Provider.Charge(ctx, request)
@@ -365,7 +365,7 @@ type panicking struct {
 	once sync.Once
 }
 
-func (p *panicking) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *panicking) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	result := p.Provider.Charge(ctx, request)
 	p.once.Do(func() { panic("broken after the charge") })
 	return result

@@ -71,13 +71,13 @@ type after struct {
 	do   func()
 }
 
-func (a *after) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (a *after) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	result := a.Provider.Charge(ctx, request)
 	a.once.Do(a.do)
 	return result
 }
 
-func (a *after) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (a *after) Refund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
 	result := a.Provider.Refund(ctx, request)
 	a.once.Do(a.do)
 	return result
@@ -230,7 +230,7 @@ type late struct {
 	once             sync.Once
 }
 
-func (l *late) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (l *late) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	result := l.Provider.Charge(ctx, request)
 	l.once.Do(func() {
 		close(l.running)

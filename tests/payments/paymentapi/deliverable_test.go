@@ -69,17 +69,19 @@ func TestFailedPartialRefundLeavesTheOrderDeliverable(t *testing.T) {
 	p.startHangingRefund(600)
 	p.expectDeliverable(0, "refunding", 600)
 	p.failHangingRefund()
-	p.expect(p.refundAmount("k2", "r2", 600), http.StatusCreated) // It replaces the first, and does not add to it.
+	p.expect(p.refundAmount("k2", "r1", 600), http.StatusCreated)
 	p.expectDeliverable(0)
 }
 
-func TestRejectedFullRefundMakesTheOrderDeliverableAgain(t *testing.T) {
+func TestEachDeliveryAfterARejectedFullRefundHasItsOwnEvent(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
 		p.complete()
 		for i, key := range []string{"k1", "k2"} {
 			p.fail("refund", "decline", 1)
-			p.expect(p.refundAmount(key, "r1", 1000), http.StatusPaymentRequired)
+			p.expect(p.refundAmount(key, key, 1000), http.StatusPaymentRequired)
+			p.expectWithheld("refund_failed")
+			p.deliverHeld(p.readOrder().Hold)
 			p.expectDeliverable(i + 1)
 			p.age(2 * time.Minute)
 		}
@@ -121,7 +123,7 @@ func TestPaymentThatWasRefundedBeforeItWasReportedIsNotDeliverable(t *testing.T)
 	p.advance(time.Minute)
 	p.expectWithheld("refunded_at_provider", "status", "paid", "refunded", 0)
 	p.resolveCase("refunded_at_provider")
-	p.expectWithheld("unconfirmed")
+	p.expectWithheld("refunded_at_provider", "payment_status", "resolved")
 	p.expectEvents("order_confirmation", 0)
 	p.expectEvents("order_deliverable", 0)
 }

@@ -23,7 +23,7 @@ func (p *purchase) reportDispute(event string, amount int) {
 
 func TestAdviceAfterAPartialDisputeCanBeFollowed(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []string{"refund_failed", "oversold", "paid_after_close", "fraud_warning"} {
+	for _, kind := range []string{"oversold", "paid_after_close", "fraud_warning"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			p := newPurchase(t, stripeElement)
@@ -32,14 +32,8 @@ func TestAdviceAfterAPartialDisputeCanBeFollowed(t *testing.T) {
 				merchant, chargeID := p.findOnlyCharge()
 				p.exec(`SELECT payments.open_case($1, $2, 'order1', $3, $4, '{}')`, merchant, kind, chargeID, key)
 			}
-			if kind == "refund_failed" {
-				p.expect(p.refund("k1", "r1"), http.StatusCreated)
-				p.actAndReport("refund_fails")
-			}
 			p.reportDispute("dispute_opened", 400)
-			if kind != "refund_failed" {
-				openCase("key")
-			}
+			openCase("key")
 			p.expectActions(kind+" await_dispute", "dispute contest_or_accept")
 			p.reportDispute("dispute_lost", 400)
 			if kind == "fraud_warning" { // The decision has closed the first warning.
@@ -53,7 +47,7 @@ func TestAdviceAfterAPartialDisputeCanBeFollowed(t *testing.T) {
 			}
 			p.expect(p.refund("k2", "r2"), http.StatusConflict, "code", "charge_disputed")
 			require.Equal(t, "recorded", p.recordRepayment("transfer-1", 600).Outcome)
-			p.expectActions()
+			p.expectActions(kind + " close") // The dispute may yet be won, so the case does not close by itself.
 		})
 	}
 }
@@ -67,7 +61,7 @@ func TestAdviceAfterAPartialDisputeOfAnExtraPayment(t *testing.T) {
 	require.NoError(t, p.simulator.Act("2c2p", p.tradeNo(), "pay"))
 	p.deliver(p.takeWebhooks())
 	p.reportDispute("dispute_lost", 400)
-	require.Regexp(t, `pay \D*6\.00\D* by bank transfer\. Do not record`, p.expectActions("second_payment repay_outside"))
+	require.Regexp(t, `Pay the buyer \D*6\.00 .* Record`, p.expectActions("second_payment repay_outside"))
 }
 
 func TestAdviceNamesWhatIsLeftToRefund(t *testing.T) {
@@ -77,7 +71,7 @@ func TestAdviceNamesWhatIsLeftToRefund(t *testing.T) {
 	p.expect(p.refund("k1", "r1"), http.StatusCreated)
 	p.actAndReport("refund_fails")
 	p.expect(p.post("/v1/refunds", "k2", refundBody("order1", "r2", 800)), http.StatusCreated)
-	require.Regexp(t, `no more than the \D*2\.00`, p.expectActions("refund_failed compare_refunds"))
+	require.Regexp(t, `Refund \D*2\.00 again`, p.expectActions("refund_failed refund_again"))
 	p.expect(p.post("/v1/refunds", "k3", refundBody("order1", "r3", 200)), http.StatusCreated)
 	p.expectActions()
 }
@@ -100,8 +94,7 @@ func TestLostDisputeOfARepaidPaymentOpensACase(t *testing.T) {
 			require.NoError(t, err)
 		}
 	}
-	merchant, chargeID := p.findOnlyCharge()
-	p.exec(`SELECT payments.review_cases($1, $2)`, merchant, chargeID)
+	p.exec("SELECT payments.settle_payments('merchant', 'order1')")
 	p.expectActions()
 	p.recordRepayment("transfer-4", 100)
 	require.Regexp(t, `got back \D*3\.00\D* more`, p.expectActions("refunded_twice investigate"))

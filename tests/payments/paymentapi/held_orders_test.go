@@ -23,12 +23,11 @@ func (p *purchase) expectNext(step string) string {
 	return timeline.Next(i18n.Locale{}, order)
 }
 
-// holdByMistake records a repayment of the whole payment, reverses it and closes that case.
-func (p *purchase) holdByMistake(reference string) {
+// oweByMistake records a repayment of the whole payment, and reverses it.
+func (p *purchase) oweByMistake(reference string) {
 	p.t.Helper()
 	require.Equal(p.t, "recorded", p.recordRepayment(reference, 1000).Outcome)
 	p.reverseRepayment(reference)
-	p.resolveCase("refund_failed")
 }
 
 func (p *purchase) deliverHeld(seen *operator.Hold) operator.OrderOutcome {
@@ -37,11 +36,6 @@ func (p *purchase) deliverHeld(seen *operator.Hold) operator.OrderOutcome {
 	outcome, err := p.desk().DeliverOrder(p.t.Context(), p.readOrder(), *seen, "Ben", "the buyer wants the goods")
 	require.NoError(p.t, err)
 	return outcome
-}
-
-func (p *purchase) countHeldCases() int {
-	p.t.Helper()
-	return p.sum("SELECT count(*) FROM payments.cases WHERE kind = 'order_held'")
 }
 
 // closeDispute applies the webhook of a lost dispute that withdrew one amount and returned another.
@@ -69,17 +63,15 @@ func TestPartialRefundThatFailsDuringADisputeHoldsNothing(t *testing.T) {
 	p.expectDeliverable(1, "refunded", 100)
 	p.expectCases()
 	require.Equal(t, "Nothing has to be done.", p.expectNext("none"))
-	require.Zero(t, p.countHeldCases())
 }
 
-func TestHeldOrderIsDelivered(t *testing.T) {
+func TestDeliveringWithdrawsTheDebt(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
 		p.complete()
-		p.holdByMistake("transfer-1")
+		p.oweByMistake("transfer-1")
 		p.expectWithheld("refund_failed")
-		require.Regexp(t, `10\.00.*Ann closed the case “Refund did not arrive”: “checked”\.`,
-			p.expectActions("order_held decide_hold"))
+		require.Contains(t, p.expectActions("refund_failed check_repayment"), "10.00")
 		p.expectNext("review")
 
 		order := p.readOrder()
@@ -104,25 +96,25 @@ func TestHeldOrderIsDelivered(t *testing.T) {
 	})
 }
 
-func TestHeldOrderIsRefunded(t *testing.T) {
+func TestOneCaseOutlastsRejectedRetries(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, delayedRefundMethods, func(t *testing.T, p *purchase) {
 		p.complete()
-		p.holdByMistake("transfer-1")
+		p.oweByMistake("transfer-1")
 		p.fail("refund", "decline", 1)
 		p.expect(p.refundAmount("k0", "r0", 1000), http.StatusPaymentRequired)
 		p.age(2 * time.Minute)
 		p.startHangingRefund(1000)
-		p.expectActions("order_held await_refund")
+		p.expectCases()
+		require.Equal(t, 1, p.sum("SELECT count(*) FROM payments.cases"))
 		p.completeHangingRefund()
 		p.expectCases()
 		p.expectNext("none")
 		p.expectEvents("order_deliverable", 0)
-		require.Equal(t, 1, p.countHeldCases())
 	})
 }
 
-func TestHeldOrderIsKeptAndThenDelivered(t *testing.T) {
+func TestWrittenOffOrderIsDeliveredAfterAll(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, delayedRefundMethods, func(t *testing.T, p *purchase) {
 		p.complete()
@@ -131,32 +123,29 @@ func TestHeldOrderIsKeptAndThenDelivered(t *testing.T) {
 		p.failHangingRefund()
 		p.expectCases("refund_failed")
 		p.resolveCase("refund_failed")
-		p.resolveCase("order_held")
-		p.recordRepayment("transfer-1", 200)
 		p.expectCases()
 		p.expectWithheld("refund_failed")
 		require.Contains(t, p.expectNext("kept"), "Ann decided")
 
 		require.Equal(t, operator.OrderDelivered, p.deliverHeld(p.readOrder().Hold))
-		p.expectDeliverable(1, "refunded", 200)
-		require.Equal(t, 1, p.countHeldCases())
+		p.expectDeliverable(1)
+		p.expect(p.refundAmount("k2", "r1", 1000), http.StatusConflict, "code", "refund_exists")
+		require.EqualValues(t, 1000, p.readOrder().Refundable)
 	})
 }
 
-func TestEachHoldHasItsOwnCase(t *testing.T) {
+func TestEachDebtHasItsOwnCase(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)
 	p.complete()
-	p.holdByMistake("transfer-1")
+	p.oweByMistake("transfer-1")
 	first := p.readOrder().Hold
 	require.Equal(t, operator.OrderDelivered, p.deliverHeld(first))
 	require.Equal(t, operator.OrderUnchanged, p.deliverHeld(first))
-	p.holdByMistake("transfer-2")
+	p.oweByMistake("transfer-2")
 	require.EqualValues(t, "changed", p.deliverHeld(first), "a late repeat of the first decision")
-	p.resolveCase("order_held")
-	p.holdByMistake("transfer-3")
-	p.expectCases("order_held")
-	require.Equal(t, 3, p.countHeldCases())
+	p.expectCases("refund_failed")
+	require.Equal(t, 2, p.sum("SELECT count(*) FROM payments.cases"))
 }
 
 func TestDeliveringChecksTheOrderAgain(t *testing.T) {
@@ -170,13 +159,13 @@ func TestDeliveringChecksTheOrderAgain(t *testing.T) {
 		"disputed":      {func(p *purchase) { p.actAndReport("dispute") }, "undeliverable"},
 		"refused":       {func(p *purchase) { p.refuse() }, "undeliverable"},
 		"recovering":    {func(p *purchase) { p.exec("SELECT payments.open_recovery(now())") }, "recovering"},
-		"failed again":  {func(p *purchase) { p.startHangingRefund(1000); p.failHangingRefund() }, "case_open"},
+		"written off":   {func(p *purchase) { p.resolveCase("refund_failed") }, "changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newPurchase(t, stripeElement)
 			p.complete()
-			p.holdByMistake("transfer-1")
+			p.oweByMistake("transfer-1")
 			seen := p.readOrder().Hold
 			test.change(p)
 			require.Equal(t, test.want, p.deliverHeld(seen))
@@ -186,18 +175,19 @@ func TestDeliveringChecksTheOrderAgain(t *testing.T) {
 	}
 }
 
-func TestKeepingCoversOnlyTheMoneyThatWasLeft(t *testing.T) {
+func TestWriteOffCoversOnlyTheMoneyThatWasOwed(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)
 	p.complete()
-	p.holdByMistake("transfer-1")
+	p.oweByMistake("transfer-1")
 	p.reportDispute("dispute_opened", 400)
-	p.expectActions("order_held await_dispute", "dispute contest_or_accept")
+	p.expectActions("refund_failed await_dispute", "dispute contest_or_accept")
 	p.reportDispute("dispute_lost", 400)
-	require.Contains(t, p.expectActions("order_held decide_hold"), "6.00")
-	p.resolveCase("order_held")
+	require.Contains(t, p.expectActions("refund_failed repay_outside"), "6.00")
+	p.resolveCase("refund_failed")
+	p.expectAccount("resolved", nil)
 	p.reportDispute("dispute_won", 400)
-	require.Contains(t, p.expectActions("order_held decide_hold"), "10.00")
+	p.expectAccount("under_review", []int64{400}, "refund_failed")
 }
 
 func TestUnconfirmedOrderGetsItsConfirmationWhenItIsDelivered(t *testing.T) {
@@ -208,9 +198,8 @@ func TestUnconfirmedOrderGetsItsConfirmationWhenItIsDelivered(t *testing.T) {
 	require.NoError(t, p.simulator.RefundInWalletDashboard(p.provider, "order1", 100))
 	p.advance(time.Minute)
 	p.expectCases("refunded_at_provider")
-	p.resolveCase("refunded_at_provider")
-	p.expectWithheld("unconfirmed")
-	require.Contains(t, p.expectActions("order_held decide_hold"), "never told to deliver")
+	p.expectWithheld("refunded_at_provider")
+	p.expectActions("refunded_at_provider decide_hold")
 	require.Equal(t, operator.OrderDelivered, p.deliverHeld(p.readOrder().Hold))
 	p.expectDeliverable(0)
 }

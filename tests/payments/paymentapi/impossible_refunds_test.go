@@ -47,10 +47,10 @@ func TestConvertedPaymentOfARefusedOrderGetsOneAdvice(t *testing.T) {
 func TestRefusalKeepsRetryingARejectionThatMayPass(t *testing.T) {
 	t.Parallel()
 	codes := map[string][]string{
-		"alipay": {lowBalanceCodes["alipay"], repaidCodes["alipay"]},
+		"alipay": {lowBalanceCodes["alipay"]},
 		"wechat": {lowBalanceCodes["wechat"]},
 		"stripe": {lowBalanceCodes["stripe"], "charge_disputed"},
-		"2c2p":   {lowBalanceCodes["2c2p"], repaidCodes["2c2p"]},
+		"2c2p":   {lowBalanceCodes["2c2p"]},
 	}
 	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {
 		p.complete()
@@ -119,8 +119,8 @@ func TestImpossibleRefundOfAnExtraPaymentIsRepaidInAnotherWay(t *testing.T) {
 				p.declineRefund(lateRefundCodes[p.provider])
 				pay(p)
 				p.advance(time.Second)
-				require.Regexp(t, `pay \D*10\.00 by bank transfer\. Do not record`, p.expectActions(kind+" repay_outside"))
-				require.Regexp(t, `支付\D*10\.00。请勿在订单上登记`,
+				require.Regexp(t, `Pay the buyer \D*10\.00 .* Record`, p.expectActions(kind+" repay_outside"))
+				require.Regexp(t, `退给买家\D*10\.00.*登记`,
 					p.readOrder().Cases[0].Describe(i18n.Locale{Language: i18n.Chinese}).ToDo)
 				_, next := p.expectOwedExtra("¥10.00")
 				require.NotContains(t, next, "we keep sending")
@@ -144,10 +144,14 @@ func TestExtraPaymentThatMayBeRepaidIsLookedUp(t *testing.T) {
 				p.declineRefund(repaidCodes[p.provider])
 				pay(p)
 				p.advance(time.Second)
+				require.False(t, p.isListedAsOwed())
+				if p.provider != "alipay" { // Their codes say that the whole payment is refunded.
+					p.expectCases()
+					return
+				}
 				advice := p.expectActions(kind + " refund_at_provider")
-				require.Contains(t, advice, "may have gone back already")
+				require.Contains(t, advice, "Look up the payment")
 				require.NotRegexp(t, `transfer|button`, advice)
-				require.True(t, p.readOrder().Cases[0].Describe(i18n.Locale{}).RulesOutExtraRefund)
 			}, withAutoRefund)
 		})
 	}
@@ -160,7 +164,7 @@ func TestImpossibleRefundOfASecondPaymentCountsARefundOfTheFirst(t *testing.T) {
 	extraPayments["second_payment"](p)
 	p.advance(time.Second)
 	p.expect(p.refund("k1", "r1"), http.StatusCreated)
-	require.Regexp(t, `3\.00 of the order's own payment has gone back.* bank transfer only if`,
+	require.Regexp(t, `3\.00 of the order's own payment has gone back.* is owed \D*10\.00 too`,
 		p.expectActions("second_payment compare_payments"))
 }
 

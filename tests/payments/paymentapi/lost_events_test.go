@@ -54,6 +54,7 @@ func TestRecoveryOfARefundedOrderDoesNotMisleadItsShop(t *testing.T) {
 		require.Equal(t, "refunded", shop.status)
 
 		p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, guard.idempotency_keys CASCADE")
+		p.exec("TRUNCATE payments.returns")
 		p.execOnEachNode("SELECT guard.mark_loss(now() - interval '1 minute')")
 		refund()
 		shop.readEvents(p)

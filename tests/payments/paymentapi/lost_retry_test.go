@@ -175,6 +175,7 @@ func TestLostRetryIsFoundBehindALostFailure(t *testing.T) {
 // nobody looks for the refunds, and advances time by 25 hours.
 func (p *purchase) loseRefundsUnnoticed() {
 	p.t.Helper()
+	p.exec("TRUNCATE payments.returns, payments.cases")
 	p.exec("DELETE FROM payments.movements WHERE kind = 'refund'")
 	p.exec("UPDATE payments.orders SET refunded = 0, status = 'paid'")
 	p.exec("DELETE FROM guard.idempotency_keys")

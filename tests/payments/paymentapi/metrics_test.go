@@ -146,9 +146,9 @@ func TestMetricsOfOrdersRefundsAndWebhooks(t *testing.T) {
 		VALUES ('late', 'shop', 1, 'CNY', 'pending', now(), now(), now() - interval '61 minutes'),
 		       ('recent', 'shop', 1, 'CNY', 'pending', now(), now(), now() - interval '50 minutes'),
 		       ('refunded', 'shop', 1, 'CNY', 'pending', now(), now(), now() - interval '1 day')`)
-	h.exec(`INSERT INTO payments.refusals (order_id, merchant, provider, owed)
-		VALUES ('late', 'shop', 'alipay', true), ('recent', 'shop', 'alipay', true),
-		       ('refunded', 'shop', 'alipay', false)`)
+	h.exec(`INSERT INTO payments.returns (order_id, merchant, charge_id, provider, ordered_at, refusal, owed)
+		SELECT id, 'shop', id, 'alipay', now(), 'automatic', owed
+		  FROM (VALUES ('late', 1), ('recent', 1), ('refunded', 0)) AS r (id, owed)`)
 
 	got := h.scrape()
 	require.EqualValues(t, 1, got.Value("refusals_unrefunded"))

@@ -74,16 +74,29 @@ func TestRefusalPromisesNoRefundAfterASuccessfulOneFindsNoCard(t *testing.T) {
 	p.expectNext("review")
 }
 
-func TestRefusingAHeldOrderHandsItsCaseOver(t *testing.T) {
+func TestRefusalLeavesMoneyThatCameBackToStaff(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)
 	p.complete()
-	p.holdByMistake("transfer-1")
+	p.oweByMistake("transfer-1")
 	p.refuse()
-	p.expectNext("case_due")
 	p.advanceRefusal(time.Minute)
-	p.expectBlockedRefusal("resolved_case", "investigate")
+	p.expectActions("refund_failed refund_again")
 	p.expectLedger("charge 1000")
+}
+
+func TestRefusalTakesOverARejectedRefund(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {
+		p.complete()
+		p.rejectRefund("r1", 300)
+		p.refuse()
+		p.expectAccount("refunding", []int64{1000})
+		p.advanceRefusal(2 * time.Minute)
+		p.advanceRefusal(2 * time.Minute)
+		p.expectLedger("charge 1000", "refund 1000")
+		p.expectAccount("refunded", nil)
+	})
 }
 
 func TestCorrectedRepaymentOfARefusedOrderOpensACaseForTheRest(t *testing.T) {
@@ -97,7 +110,7 @@ func TestCorrectedRepaymentOfARefusedOrderOpensACaseForTheRest(t *testing.T) {
 	p.reverseRepayment("transfer-1")
 	p.recordRepayment("transfer-1", 100)
 	p.advanceRefusal(time.Minute)
-	p.expectBlockedRefusal("remainder", "investigate")
+	p.expectAccount("under_review", []int64{900}, "refusal_blocked")
 	p.expectOwed(1)
 	p.expectLedger("charge 1000")
 }
@@ -111,10 +124,9 @@ func TestUndoingAMistakenRepaymentOfARefusedOrderKeepsItsRefundOwed(t *testing.T
 	p.advanceRefusal(time.Minute)
 	p.recordRepayment("transfer-1", 1000)
 	p.reverseRepayment("transfer-1")
-	p.resolveCase("refund_failed")
 	p.expectOwed(1)
 	p.advanceRefusal(time.Minute)
-	p.expectBlockedRefusal("remainder", "investigate")
+	p.expectActions("refusal_blocked investigate")
 	p.resolveCase("refusal_blocked")
 	p.advanceRefusal(time.Minute)
 	p.expectNext("kept")
@@ -149,7 +161,7 @@ func TestRefusalWaitsForRecoveryOnlyIfThePaymentMayPredateTheLoss(t *testing.T) 
 				}
 				p.refuse()
 				for range 3 {
-					p.exec("UPDATE payments.refusals SET due_at = now() WHERE tries = 0")
+					p.exec("UPDATE payments.returns SET due_at = now() WHERE tries = 0")
 					_, err := p.served.Recovery.LookUp(t.Context(), "merchant", "order1", false)
 					require.NoError(t, err)
 					p.advanceRefusal(0)

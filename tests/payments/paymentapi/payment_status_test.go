@@ -82,7 +82,7 @@ func TestPaymentStatusBeforeAPayment(t *testing.T) {
 			p.start()
 			p.cancel()
 			p.advance(time.Minute)
-			p.expectOrder("status", "processing", "payment_status", "unpaid")
+			p.expectOrder("status", "processing", "payment_status", "closed")
 		}},
 		"a voucher or a transfer": {[]payMethod{stripeCheckout, stripeElement, twoctwopHosted}, func(p *purchase) {
 			p.submit(map[string]string{"stripe": "voucher", "2c2p": "transfer"}[p.provider])
@@ -118,11 +118,11 @@ func TestPaymentStatusOfARefund(t *testing.T) {
 			p.expectStatus("paid")
 			p.fail("refund", "decline", 1)
 			p.expect(p.refundAmount("k0", "r0", 1000), http.StatusPaymentRequired)
-			p.expectStatus("paid")
+			p.expectStatus("under_review")
 			p.age(2 * time.Minute)
 			p.expect(p.refundAmount("k1", "r1", 300), http.StatusCreated)
 			p.settleRefunds()
-			p.expectStatus("paid")
+			p.expectStatus("under_review")
 			p.expect(p.refundAmount("k2", "r2", 700), http.StatusCreated)
 			p.settleRefunds()
 			p.expectStatus("refunded")
@@ -164,16 +164,13 @@ func TestPaymentStatusOfARefund(t *testing.T) {
 			p.expectCases("refund_undelivered")
 			p.expectStatus("under_review")
 		}},
-		"a repayment is reversed, and staff keep the held order's money": {buyerMethods, func(p *purchase) {
+		"a repayment is reversed, and staff write the debt off": {buyerMethods, func(p *purchase) {
 			p.complete()
 			p.recordRepayment("transfer-1", 1000)
 			p.expectStatus("refunded")
 			p.reverseRepayment("transfer-1")
 			p.expectStatus("under_review")
 			p.resolveCase("refund_failed")
-			p.expectCases("order_held")
-			p.expectStatus("under_review")
-			p.resolveCase("order_held")
 			p.expectStatus("resolved")
 		}},
 		"a statement shows a payment that payonce lacks": {onlyStripe, func(p *purchase) {

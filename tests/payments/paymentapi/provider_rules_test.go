@@ -42,7 +42,7 @@ func TestUnknownRejectionKeepsItsCodeAndRequestID(t *testing.T) {
 		line := log.lines("provider responded")[0]
 		require.Equal(t, "NEW_RULE", line["code"])
 		require.NotEmpty(t, line["provider_request_id"], line)
-		require.NotEmpty(t, line["provider_message"], line)
+		require.NotContains(t, line, "provider_message", "an unknown message may quote the buyer")
 	}
 }
 
@@ -62,7 +62,7 @@ type precededCharge struct {
 	once *sync.Once
 }
 
-func (c precededCharge) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (c precededCharge) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	c.once.Do(func() { c.Provider.Charge(ctx, request) })
 	return c.Provider.Charge(ctx, request)
 }

@@ -147,7 +147,7 @@ type secondHeld struct {
 	running, release chan struct{}
 }
 
-func (s secondHeld) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (s secondHeld) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	result := s.Provider.Charge(ctx, request)
 	if s.charges.Add(1) == 2 {
 		close(s.running)
@@ -586,7 +586,7 @@ type paidAtTheLastMoment struct {
 	pay func()
 }
 
-func (p paidAtTheLastMoment) Close(ctx context.Context, trade psp.Trade) psp.Result {
+func (p paidAtTheLastMoment) Close(ctx context.Context, trade psp.Trade) psp.CloseResult {
 	p.pay()
 	return p.Provider.Close(ctx, trade)
 }

@@ -234,17 +234,18 @@ func withInterception(then *atomic.Pointer[func()]) option {
 	return withProvider(func(p psp.Provider) psp.Provider { return intercepted{p, then} })
 }
 
-func (i intercepted) pass(result psp.Result) psp.Result {
+func (i intercepted) pass() {
 	if run := i.then.Swap(nil); run != nil {
 		(*run)()
 	}
-	return result
 }
 
-func (i intercepted) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
-	return i.pass(i.Provider.Refund(ctx, request))
+func (i intercepted) Refund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
+	defer i.pass()
+	return i.Provider.Refund(ctx, request)
 }
 
-func (i intercepted) Close(ctx context.Context, trade psp.Trade) psp.Result {
-	return i.pass(i.Provider.Close(ctx, trade))
+func (i intercepted) Close(ctx context.Context, trade psp.Trade) psp.CloseResult {
+	defer i.pass()
+	return i.Provider.Close(ctx, trade)
 }

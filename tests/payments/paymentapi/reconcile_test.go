@@ -26,12 +26,12 @@ type heldQuery struct {
 	queries          atomic.Int32
 }
 
-func (h *heldQuery) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (h *heldQuery) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	h.charges.Add(1)
 	return h.Provider.Charge(ctx, request)
 }
 
-func (h *heldQuery) Query(ctx context.Context, trade psp.Trade) psp.Result {
+func (h *heldQuery) Query(ctx context.Context, trade psp.Trade) psp.ChargeResult {
 	h.queries.Add(1)
 	if h.hold.Load() {
 		h.once.Do(func() { close(h.running) })
@@ -270,7 +270,7 @@ func TestSilentProviderKeepsTheOthersWaitingForNothing(t *testing.T) {
 // silent is a provider that never responds to a status query.
 type silent struct{ psp.Provider }
 
-func (silent) Query(ctx context.Context, _ psp.Trade) psp.Result {
+func (silent) Query(ctx context.Context, _ psp.Trade) psp.ChargeResult {
 	<-ctx.Done()
-	return psp.Result{Err: ctx.Err()}
+	return psp.Response{Err: ctx.Err()}.ForCharge()
 }

@@ -135,10 +135,10 @@ func TestAlipayLinkOpensAfterALateTrade(t *testing.T) {
 // rejectionReplayer repeats a rejection to each request with the same idempotency ID, as 2C2P may do.
 type rejectionReplayer struct {
 	psp.Provider
-	rejections map[string]psp.Result
+	rejections map[string]psp.ChargeResult
 }
 
-func (r rejectionReplayer) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (r rejectionReplayer) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	result, isStored := r.rejections[request.TryID]
 	if !isStored {
 		result = r.Provider.Charge(ctx, request)
@@ -152,7 +152,7 @@ func (r rejectionReplayer) Charge(ctx context.Context, request psp.ChargeRequest
 func TestRepeatedRequestReopensItsCharge(t *testing.T) {
 	t.Parallel()
 	replaying := withProvider(only("2c2p", func(p psp.Provider) psp.Provider {
-		return rejectionReplayer{p, map[string]psp.Result{}}
+		return rejectionReplayer{p, map[string]psp.ChargeResult{}}
 	}))
 	methods := []payMethod{alipayQR, alipayCode, wechatQR, wechatCode, twoctwopHosted}
 	forEachMethod(t, methods, func(t *testing.T, p *purchase) {

@@ -33,12 +33,12 @@ type gatedRefunds struct {
 	gateway *refundGateway
 }
 
-func (g gatedRefunds) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (g gatedRefunds) Refund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
 	g.gateway.mu.Lock()
 	defer g.gateway.mu.Unlock()
 	g.gateway.requests = append(g.gateway.requests, request.RefundID+" "+request.Reason)
 	if len(g.gateway.requests) <= g.gateway.lose {
-		return psp.Result{Verdict: g.gateway.verdict}
+		return psp.Response{Verdict: g.gateway.verdict}.ForRefund()
 	}
 	return g.Provider.Refund(ctx, request)
 }
@@ -144,7 +144,7 @@ func TestReconcilerDoesNotResendARefundThatSupportHasMadeMeanwhile(t *testing.T)
 	p.deliver(p.takeWebhooks())
 	p.advance(25 * time.Hour)
 	p.expectLedger("charge 1000", "refund 300")
-	p.expectCases("refund_failed")
+	p.expectAccount("paid", nil)
 }
 
 func TestRefundThatAnOperatorReleasedIsNotResent(t *testing.T) {

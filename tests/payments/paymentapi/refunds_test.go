@@ -152,9 +152,9 @@ type lateRefunds struct {
 	hidden *atomic.Bool
 }
 
-func (l lateRefunds) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (l lateRefunds) QueryRefund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
 	if l.hidden.Load() {
-		return psp.Result{Verdict: psp.NotFound, Code: "10000"}
+		return psp.Response{Verdict: psp.NotFound, Code: "10000"}.ForRefund()
 	}
 	return l.Provider.QueryRefund(ctx, request)
 }
@@ -198,8 +198,7 @@ func TestRefundReportedAfterItsKeyWasReleased(t *testing.T) {
 		require.Equal(t, []int{1, 300}, []int{count, total})
 		require.True(t, h.post("/v1/refunds", "rk1", refundBody("order-1", "", 300)).replayed())
 		h.exec("DELETE FROM guard.idempotency_keys WHERE key = 'rk1'")
-		require.NotEqual(t, retried.field(t, "refund_id"), h.post("/v1/refunds", "rk1", refundBody("order-1", "", 300)).field(t, "refund_id"),
-			"an answered key that is past its life is a new one")
+		require.Equal(t, retried.body, h.post("/v1/refunds", "rk1", refundBody("order-1", "", 300)).body)
 	}
 }
 
@@ -209,9 +208,9 @@ type unseenRefunds struct {
 	asked func(psp.RefundRequest)
 }
 
-func (u unseenRefunds) QueryRefund(_ context.Context, request psp.RefundRequest) psp.Result {
+func (u unseenRefunds) QueryRefund(_ context.Context, request psp.RefundRequest) psp.RefundResult {
 	u.asked(request)
-	return psp.Result{Verdict: psp.NotFound}
+	return psp.Response{Verdict: psp.NotFound}.ForRefund()
 }
 
 // A bank may send a refund back days after it succeeded. Whichever order the webhooks
@@ -245,7 +244,7 @@ func TestRefundThatFailsAfterItSucceeded(t *testing.T) {
 			returned := returned
 			returned.Key, returned.RefundID, returned.Refunded = returned.Key+"-r0", "r0", fen(400)
 			h.toldByStripe(returned)
-			require.Equal(t, "paid", h.orderStatus("order-1"))
+			require.Equal(t, "partially_refunded", h.orderStatus("order-1"), "the rejection said that r1's money is back")
 		})
 	}
 }
@@ -267,7 +266,7 @@ func TestRefundThatFailsBeforeOurOwnEnd(t *testing.T) {
 	require.Equal(t, http.StatusPaymentRequired, got.status, got.body)
 	require.Equal(t, "paid", h.orderStatus("order-1"))
 	require.Zero(t, h.sum("SELECT count(*) FROM payments.outbox WHERE withdrawn_at IS NULL AND kind = 'refund_notice'"))
-	require.Zero(t, h.sum("SELECT count(*) FROM payments.cases"), "nobody was told of a success")
+	require.Equal(t, 1000, h.sum("SELECT sum(owed) FROM payments.returns"))
 }
 
 // earlyRefund is a provider whose refund webhook arrives before its response.
@@ -276,7 +275,7 @@ type earlyRefund struct {
 	tell func(psp.RefundRequest)
 }
 
-func (e earlyRefund) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (e earlyRefund) Refund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
 	result := e.Provider.Refund(ctx, request)
 	e.tell(request)
 	return result
@@ -305,7 +304,8 @@ func TestPendingRefundThatFails(t *testing.T) {
 			fails(h)
 			require.Equal(t, 1, h.sum(`
 				SELECT count(*) FROM payments.cases
-				 WHERE kind = 'refund_failed' AND detail = '{"refund_id": "r1", "amount": 600, "failure_code": "insufficient_funds"}'`))
+				 WHERE kind = 'refund_failed' AND detail - 'provider'
+				       = '{"refund_id": "r1", "amount": 600, "failure_code": "insufficient_funds"}'`))
 			require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.journal WHERE event = 'refund_failed'"))
 			require.Equal(t, "paid", h.orderStatus("order-1"))
 			require.Empty(t, h.reconcile(), "nothing is left to ask")
@@ -318,12 +318,12 @@ func TestPendingRefundThatFails(t *testing.T) {
 // failingLater is a provider that accepts refunds and fails them afterwards.
 type failingLater struct{ psp.Provider }
 
-func (failingLater) Refund(context.Context, psp.RefundRequest) psp.Result {
-	return psp.Result{Verdict: psp.Pending}
+func (failingLater) Refund(context.Context, psp.RefundRequest) psp.RefundResult {
+	return psp.Response{Verdict: psp.Pending}.ForRefund()
 }
 
-func (failingLater) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
-	return psp.Result{Verdict: psp.Terminal, Code: "insufficient_funds"}
+func (failingLater) QueryRefund(context.Context, psp.RefundRequest) psp.RefundResult {
+	return psp.Response{Verdict: psp.Terminal, Code: "insufficient_funds"}.ForRefund()
 }
 
 // If the buyer's card is closed, WeChat Pay holds the refund until the merchant names another destination. payonce may
@@ -362,7 +362,7 @@ func TestRefundThatCannotReachTheBuyer(t *testing.T) {
 			test.happens(h)
 			require.Equal(t, test.cases, h.sum(`SELECT count(*) FROM payments.cases`))
 			require.Equal(t, test.cases, h.sum(`SELECT count(*) FROM payments.cases WHERE kind = 'refund_undelivered'
-				AND detail = '{"refund_id": "r1", "trade_no": "5030", "amount": 300, "failure_code": "ABNORMAL"}'`))
+				AND detail = '{"refund_id": "r1", "trade_no": "5030", "amount": 300, "provider": "wechat"}'`))
 			h.told("wechat", arrived)
 			require.Equal(t, "partially_refunded", h.orderStatus("order-1"))
 		})
@@ -372,12 +372,15 @@ func TestRefundThatCannotReachTheBuyer(t *testing.T) {
 // undelivered is a provider that accepts refunds and cannot deliver them to the buyer.
 type undelivered struct{ psp.Provider }
 
-func (undelivered) Refund(context.Context, psp.RefundRequest) psp.Result {
-	return psp.Result{Verdict: psp.Pending, TradeNo: "5030"}
+func (undelivered) Refund(context.Context, psp.RefundRequest) psp.RefundResult {
+	return psp.Response{Verdict: psp.Pending, TradeNo: "5030"}.ForRefund()
 }
 
-func (undelivered) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
-	return psp.Result{Verdict: psp.Pending, TradeNo: "5030", Code: "ABNORMAL", Undelivered: true}
+func (undelivered) QueryRefund(context.Context, psp.RefundRequest) psp.RefundResult {
+	return psp.RefundResult{
+		Response:    psp.Response{Verdict: psp.Pending, TradeNo: "5030", Code: "ABNORMAL"},
+		Destination: psp.Undelivered,
+	}
 }
 
 // Two orders were paid with Alipay, and a refund of the first is in doubt. Alipay is then removed from the settings. A
@@ -427,14 +430,14 @@ func TestRefundPastUsThatFails(t *testing.T) {
 	failed := func(number string) psp.Notification { return event(psp.EventRefundFailed, "failed-"+number, number) }
 	again := event(psp.EventRefundFailed, "again", "re_1")
 	for name, test := range map[string]struct {
-		told        []psp.Notification
-		left, cases int
-		status      string
+		told       []psp.Notification
+		left, owed int
+		status     string
 	}{
-		"the only one":      {[]psp.Notification{made("re_1"), failed("re_1"), again}, 0, 1, "paid"},
-		"one of two alike":  {[]psp.Notification{made("re_1"), made("re_2"), failed("re_1"), again}, 300, 1, "partially_refunded"},
-		"both of two alike": {[]psp.Notification{made("re_1"), made("re_2"), failed("re_1"), failed("re_2")}, 0, 2, "paid"},
-		"told before it":    {[]psp.Notification{failed("re_1"), made("re_1")}, 0, 1, "paid"},
+		"the only one":      {[]psp.Notification{made("re_1"), failed("re_1"), again}, 0, 300, "paid"},
+		"one of two alike":  {[]psp.Notification{made("re_1"), made("re_2"), failed("re_1"), again}, 300, 300, "partially_refunded"},
+		"both of two alike": {[]psp.Notification{made("re_1"), made("re_2"), failed("re_1"), failed("re_2")}, 0, 600, "paid"},
+		"told before it":    {[]psp.Notification{failed("re_1"), made("re_1")}, 0, 300, "paid"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -445,7 +448,8 @@ func TestRefundPastUsThatFails(t *testing.T) {
 			}
 			require.Equal(t, test.left, h.sum("SELECT coalesce(sum(amount), 0) FROM payments.refunds WHERE status = 'succeeded'"))
 			require.Equal(t, test.status, h.orderStatus("order-1"))
-			require.Equal(t, test.cases, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'refund_failed' AND detail ->> 'amount' = '300'"))
+			require.Equal(t, test.owed,
+				h.sum("SELECT (detail ->> 'amount')::int FROM payments.cases WHERE kind = 'refund_failed'"))
 			require.Empty(t, h.reconcile(), "nothing is left to ask")
 		})
 	}
@@ -658,16 +662,16 @@ type lostRefunds struct {
 	known *atomic.Bool
 }
 
-func (l lostRefunds) Refund(context.Context, psp.RefundRequest) psp.Result {
+func (l lostRefunds) Refund(context.Context, psp.RefundRequest) psp.RefundResult {
 	l.tell()
-	return psp.Result{}
+	return psp.RefundResult{}
 }
 
-func (l lostRefunds) QueryRefund(context.Context, psp.RefundRequest) psp.Result {
+func (l lostRefunds) QueryRefund(context.Context, psp.RefundRequest) psp.RefundResult {
 	if l.known.Load() {
-		return psp.Result{Verdict: psp.NotFound}
+		return psp.Response{Verdict: psp.NotFound}.ForRefund()
 	}
-	return psp.Result{}
+	return psp.RefundResult{}
 }
 
 // Alipay's webhook for our own refund arrives before the response to our refund request, and reports only a refunded
@@ -711,7 +715,7 @@ type earlyEvents struct {
 	tell func() // returns once the server has tried to apply the webhook
 }
 
-func (e earlyEvents) Refund(ctx context.Context, request psp.RefundRequest) psp.Result {
+func (e earlyEvents) Refund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
 	e.tell()
 	return e.Provider.Refund(ctx, request)
 }

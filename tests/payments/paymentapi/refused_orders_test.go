@@ -28,7 +28,7 @@ func (p *purchase) refuse() answer {
 // advanceRefusal is advance for a refused order. It also delivers the provider's webhooks.
 func (p *purchase) advanceRefusal(d time.Duration) {
 	p.t.Helper()
-	p.exec("UPDATE payments.refusals SET " + pgtest.Backdate(d.String(), "due_at", "paused_until"))
+	p.exec("UPDATE payments.returns SET " + pgtest.Backdate(d.String(), "due_at", "paused_until"))
 	p.advance(d)
 	p.deliver(p.takeWebhooks())
 }
@@ -64,7 +64,7 @@ func TestRefusedOrderIsRefundedOnce(t *testing.T) {
 		p.expectWithheld("refused", "status", "refunded", "refunding", 0)
 		p.expectEvents("refund_notice", 2)
 		p.expectCases()
-		require.Zero(t, p.sum("SELECT count(*) FROM payments.refusals WHERE due_at IS NOT NULL"))
+		require.Zero(t, p.sum("SELECT count(*) FROM payments.returns WHERE due_at IS NOT NULL"))
 	})
 }
 
@@ -217,8 +217,7 @@ func TestRefusalWaitsForAnotherRefund(t *testing.T) {
 		require.Equal(t, 1, p.calls("refund"), "an operator may be repaying the buyer")
 		p.recordRepayment("transfer-1", 300)
 		p.advanceRefusal(time.Minute)
-		p.expectOrder("status", "refunded")
-		p.expectCases()
+		p.expectAccount("under_review", []int64{700}, "refund_failed")
 	})
 	t.Run("which fails, and whose case is closed", func(t *testing.T) {
 		t.Parallel()
@@ -226,7 +225,7 @@ func TestRefusalWaitsForAnotherRefund(t *testing.T) {
 		p.failHangingRefund()
 		p.resolveCase("refund_failed")
 		p.advanceRefusal(time.Minute)
-		p.expectBlockedRefusal("resolved_case", "investigate")
+		p.expectAccount("resolved", nil)
 		require.Equal(t, 1, p.calls("refund"))
 	})
 }

@@ -56,7 +56,7 @@ func TestRepaymentBesideAPendingRefund(t *testing.T) {
 		"both arrive":         {300, 300, (*purchase).completeHangingRefund, []string{"refunded_twice investigate"}},
 		"less a bank's fee":   {300, 290, (*purchase).completeHangingRefund, []string{"refunded_twice investigate"}},
 		"the whole payment":   {1000, 1000, (*purchase).completeHangingRefund, []string{"refunded_twice investigate"}},
-		"the refund fails":    {300, 300, (*purchase).failHangingRefund, []string{"refund_failed compare_refunds"}},
+		"the refund fails":    {300, 300, (*purchase).failHangingRefund, nil},
 		"the whole one fails": {1000, 1000, (*purchase).failHangingRefund, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -86,11 +86,10 @@ func TestRefundThatRepaymentsHaveReplacedIsNotRetried(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		whilePending, afterwards []int64
-		retried                  int
 	}{
-		"while it was pending": {[]int64{300}, nil, http.StatusConflict},
-		"in two parts":         {[]int64{100}, []int64{200}, http.StatusConflict},
-		"another debt":         {nil, []int64{400}, http.StatusCreated},
+		"while it was pending": {[]int64{300}, nil},
+		"in two parts":         {[]int64{100}, []int64{200}},
+		"and more":             {nil, []int64{400}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -105,11 +104,11 @@ func TestRefundThatRepaymentsHaveReplacedIsNotRetried(t *testing.T) {
 				record(test.whilePending)
 				p.failHangingRefund()
 				record(test.afterwards)
-				if retry := p.expect(p.refund("retry", "r1"), test.retried); retry.status == http.StatusConflict {
-					p.expect(retry, http.StatusConflict, "code", "refund_exists")
-					p.reverseRepayment(fmt.Sprint("transfer-", test.whilePending[0]))
-					p.expect(p.refund("retry", "r1"), http.StatusCreated)
+				p.expect(p.refund("retry", "r1"), http.StatusConflict, "code", "refund_exists")
+				for _, amount := range slices.Concat(test.whilePending, test.afterwards) {
+					p.reverseRepayment(fmt.Sprint("transfer-", amount))
 				}
+				p.expect(p.refund("retry", "r1"), http.StatusCreated)
 			})
 		})
 	}
@@ -126,21 +125,11 @@ func TestRetryOfAReversedRepaymentDoesNotRepeatTheRefundBesideIt(t *testing.T) {
 					p.startHangingRefund(300)
 					id := p.recordRepayment("transfer-1", int64(repaid)).RefundID
 					p.reverseRepayment("transfer-1")
-					require.Contains(t, p.expectActions("refund_failed compare_refunds"), "(r1)")
+					p.expectAccount("paid", nil)
 					if p.age(2 * time.Minute); endsFirst {
 						p.completeHangingRefund()
 					}
-					retry := p.refundAmount("retry", id, repaid)
-					if repaid == 300 {
-						p.expect(retry, http.StatusConflict, "code", "refund_exists")
-						return
-					}
-					p.expect(retry, http.StatusCreated)
-					if p.deliver(p.takeWebhooks()); !endsFirst {
-						p.completeHangingRefund()
-					}
-					p.advance(2 * time.Minute)
-					p.expectCases("refunded_twice")
+					p.expect(p.refundAmount("retry", id, repaid), http.StatusConflict, "code", "refund_exists")
 				})
 			})
 		}
@@ -208,15 +197,13 @@ func TestAdviceAfterALossAsksForTheTransferFirst(t *testing.T) {
 	})
 }
 
-func TestLostRepaymentOpensACaseIfRefundsHaveUsedUpThePayment(t *testing.T) {
+func TestRepaymentOpensACaseIfRefundsHaveUsedUpThePayment(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
 		p.complete()
 		p.expect(p.refundAmount("k1", "r1", 1000), http.StatusCreated)
 		p.deliver(p.takeWebhooks())
 		p.advance(2 * time.Minute)
-		require.Equal(t, "exceeds_payment", p.recordRepayment("transfer-1", 300).Outcome)
-		p.exec("SELECT payments.open_recovery(now())")
 		require.Equal(t, "exceeds_payment", p.recordRepayment("transfer-1", 1001).Outcome)
 		require.Equal(t, "recorded", p.recordRepayment("transfer-1", 300).Outcome)
 		p.expectCases("refunded_twice")
@@ -226,7 +213,7 @@ func TestLostRepaymentOpensACaseIfRefundsHaveUsedUpThePayment(t *testing.T) {
 
 func TestAdviceDependsOnWhetherTheLatestFailureIsFinal(t *testing.T) {
 	t.Parallel()
-	for want, codes := range map[string]map[string]string{"repay_outside": lateRefundCodes, "investigate": repaidCodes, "refund_again": lowBalanceCodes} {
+	for want, codes := range map[string]map[string]string{"repay_outside": lateRefundCodes, "refund_again": lowBalanceCodes} {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			methods := slices.DeleteFunc(slices.Clone(providerMethods), func(m payMethod) bool { return codes[m.provider] == "" })
@@ -325,8 +312,8 @@ func checkAdviceOfEveryKind(t *testing.T, filter methodFilter) {
 		"charge_stuck":         {end, end, end, end, end, end, end},
 		"refusal_blocked":      {look, wait, done, done, casetext.AwaitDispute, done, look},
 	}
-	// order_held would close itself, because these orders have no hold. held_orders_test.go covers its advice.
-	kinds := slices.DeleteFunc(casetext.Kinds(), func(kind string) bool { return kind == operator.KindHeld })
+	// Only a hold opens order_held. held_orders_test.go covers its advice.
+	kinds := slices.DeleteFunc(casetext.Kinds(), func(kind string) bool { return kind == "order_held" })
 	for n, state := range states {
 		t.Run(state.name, func(t *testing.T) {
 			t.Parallel()

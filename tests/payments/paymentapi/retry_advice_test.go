@@ -133,35 +133,20 @@ func TestReusedKeyWarnsOfTheFirstRequest(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
 	p.start()
-	got := p.expect(p.chargeBy("start", alipayQR), http.StatusUnprocessableEntity, "code", "key_reused", "retry", "new_key")
+	got := p.expect(p.chargeBy("start", alipayQR), http.StatusUnprocessableEntity, "code", "key_reused", "retry", "never")
 	require.Contains(t, got.field(t, "detail"), "may have succeeded")
 }
 
-// A program that takes a new key after a 422 must not refund twice. Where a new key is safe, it is still advised.
-func TestReusedKeyOfARefundAdvisesANewKeyOnlyIfThatIsSafe(t *testing.T) {
+// A program that obeys a 422 must not refund twice.
+func TestReusedKeyNeverAdvisesANewKey(t *testing.T) {
 	t.Parallel()
-	const first, reordered = `{"order_id":"order1","amount":300}`, `{"amount":300,"order_id":"order1"}`
-	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
-		expectAdvice := func(key, body, retry string, refundID any) {
-			t.Helper()
-			p.expect(p.post("/v1/refunds", key, body), http.StatusUnprocessableEntity,
-				"code", "key_reused", "retry", retry, "refund_id", refundID)
-		}
-		p.complete()
-		p.fail("refund", "decline", 1)
-		p.expect(p.post("/v1/refunds", "declined", first), http.StatusPaymentRequired)
-		expectAdvice("declined", reordered, "new_key", nil)
-		p.age(2 * time.Minute)
-
-		made := p.expect(p.post("/v1/refunds", "k", first), http.StatusCreated).field(t, "refund_id")
-		expectAdvice("k", reordered, "never", made)
-		expectAdvice("k", `{"order_id":"order1","amount":300,"reason":"late"}`, "never", made)
-		expectAdvice("k", `{"order_id":"order1","amount":301}`, "new_key", nil)
-		expectAdvice("k", `{"order_id":"order2","amount":300}`, "new_key", nil)
-		expectAdvice("k", refundBody("order1", "r2", 300), "new_key", nil)
-		expectAdvice("start", first, "new_key", nil) // the charge's key
-		p.expectLedger("charge 1000", "refund 300")
-	})
+	p := newPurchase(t, stripeElement)
+	p.complete()
+	p.expect(p.refund("k", "r1"), http.StatusCreated)
+	for _, key := range []string{"k", "start"} { // The second is the charge's.
+		p.expect(p.refund(key, "r2"), http.StatusUnprocessableEntity, "code", "key_reused", "retry", "never")
+	}
+	p.expectLedger("charge 1000", "refund 300")
 }
 
 func TestExpiryOnAChargePointsToTheOrder(t *testing.T) {

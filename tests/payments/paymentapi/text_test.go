@@ -20,19 +20,27 @@ type fouls struct {
 	verdict psp.Verdict
 }
 
-func (f *fouls) answer() psp.Result {
-	return psp.Result{Verdict: f.verdict, TradeNo: foul, Code: foul, Message: foul, Next: map[string]string{foul: foul}}
+func (f *fouls) answer() psp.ChargeResult {
+	return psp.ChargeResult{
+		Response: psp.Response{Verdict: f.verdict, TradeNo: foul, Code: foul, Message: foul},
+		Next:     map[string]string{foul: foul},
+	}
 }
 
-func (f *fouls) Charge(context.Context, psp.ChargeRequest) psp.Result {
+func (f *fouls) Charge(_ context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	result := f.answer()
+	result.Paid = request.Money
 	result.Ended = f.verdict == psp.Terminal // Otherwise an unknown code would be no decline.
 	return result
 }
 
-func (f *fouls) Query(context.Context, psp.Trade) psp.Result               { return f.answer() }
-func (f *fouls) Refund(context.Context, psp.RefundRequest) psp.Result      { return f.answer() }
-func (f *fouls) QueryRefund(context.Context, psp.RefundRequest) psp.Result { return f.answer() }
+func (f *fouls) Query(context.Context, psp.Trade) psp.ChargeResult { return f.answer() }
+func (f *fouls) Refund(context.Context, psp.RefundRequest) psp.RefundResult {
+	return f.answer().ForRefund()
+}
+func (f *fouls) QueryRefund(context.Context, psp.RefundRequest) psp.RefundResult {
+	return f.answer().ForRefund()
+}
 
 func TestFF37_WhateverAProviderWritesTheWorkEnds(t *testing.T) {
 	t.Parallel()

@@ -49,7 +49,7 @@ func TestPortalRefundOfAnExtraPaymentWaitsForItsLookUp(t *testing.T) {
 
 		p.exec("UPDATE payments.statement_lines SET queried_at = queried_at - interval '1 hour'")
 		require.NoError(t, p.served.Books()[0].Review(t.Context()))
-		p.expectCases("second_payment", "unknown_refund") // The refund's look-up has not run within the hour.
+		p.expectCases("unknown_refund") // The refund's look-up has not run within the hour.
 	})
 }
 

@@ -290,13 +290,11 @@ func TestPaymentBehindALateReversalConfirmsNothing(t *testing.T) {
 // rejectingPaidReversals is a provider that refuses to reverse a charge once the buyer has paid it.
 type rejectingPaidReversals struct{ psp.Provider }
 
-func (r rejectingPaidReversals) Close(ctx context.Context, trade psp.Trade) psp.Result {
+func (r rejectingPaidReversals) Close(ctx context.Context, trade psp.Trade) psp.CloseResult {
 	if !trade.Reverse || trade.TradeNo == "" {
 		return r.Provider.Close(ctx, trade)
 	}
-	status := r.Query(ctx, trade)
-	status.ReversalRefused = true
-	return status
+	return psp.CloseResult{ChargeResult: r.Query(ctx, trade), Reversal: psp.ReversalRefused}
 }
 
 // The reconciler has found the charge unpaid and is about to reverse it. At that moment the buyer pays, and another
@@ -327,7 +325,8 @@ func TestReportOfAPaymentThatLosesTheRaceConfirmsNothing(t *testing.T) {
 	p.payBehindALateReversal()
 	merchant, chargeID := p.findOnlyCharge()
 	for range 2 {
-		p.exec(`SELECT payments.record_evidence($1, 'order1', $2, '{"source": "query", "result": "succeeded"}')`, merchant, chargeID)
+		p.exec(`SELECT payments.record_evidence($1, 'order1', $2,
+			'{"source": "query", "result": "succeeded", "amount": 1000, "currency": "CNY"}')`, merchant, chargeID)
 		p.advance(5 * time.Second)
 		p.expectReversed("charge 1000", "refund 1000")
 	}

@@ -18,8 +18,7 @@ func (p *purchase) refundBeforeTheReport() {
 	p.refundInDashboard(1000)
 	p.takeWebhooks()
 	p.advance(time.Minute)
-	require.NotContains(p.t, p.expectActions("refunded_at_provider investigate"), "deliver only")
-	p.resolveCase("refunded_at_provider")
+	require.NotContains(p.t, p.expectActions("refunded_at_provider decide_hold"), "deliver only")
 }
 
 func (p *purchase) expectNoAmountInOpenCases() {
@@ -42,16 +41,8 @@ func TestCasesStateNoRemainderAfterARefundOfAnUnknownAmount(t *testing.T) {
 		then func(*purchase)
 		want string
 	}{
-		"held":    {func(*purchase) {}, "order_held decide_hold"},
-		"refused": {func(p *purchase) { p.refuse() }, "refusal_blocked investigate"},
-		"refused for another cause": {func(p *purchase) {
-			p.exec("UPDATE payments.movements SET unmarked = true")
-			p.refuse()
-		}, "refusal_blocked investigate"},
-		"held for another cause": {func(p *purchase) {
-			p.deliverHeld(p.readOrder().Hold)
-			p.holdByMistake("transfer-1")
-		}, "order_held decide_hold"},
+		"held":    {func(*purchase) {}, "refunded_at_provider decide_hold"},
+		"refused": {func(p *purchase) { p.refuse() }, "refunded_at_provider investigate"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -70,8 +61,8 @@ func TestHoldOfAnUnknownRemainderCanBeClosedAsReturned(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, wechatQR)
 	p.refundBeforeTheReport()
-	require.Contains(t, p.expectActions("order_held decide_hold"), "it has already gone back")
-	p.resolveCase("order_held")
+	require.Contains(t, p.expectActions("refunded_at_provider decide_hold"), "it has already gone back")
+	p.resolveCase("refunded_at_provider")
 	p.advance(time.Hour)
 	p.expectCases()
 	require.Contains(t, p.expectNext("kept"), "whatever is left")

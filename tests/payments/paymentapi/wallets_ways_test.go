@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
 )
 
@@ -58,9 +59,9 @@ func TestUndeliveredRefundIsSentOn(t *testing.T) {
 
 	told, err := h.service.Deliver(t.Context(), "merchant", "r1", map[string]string{"type": "MERCHANT_BANK_CARD"})
 	require.NoError(t, err)
-	require.False(t, told.Undelivered, "%+v", told)
+	require.Equal(t, psp.ToMerchant, told.Destination, "%+v", told)
 	h.reconcile()
-	require.Equal(t, "partially_refunded", h.orderStatus("order-1"))
+	require.Equal(t, "paid", h.orderStatus("order-1"), "the money went to the merchant, so the buyer is still owed it")
 	_, err = h.service.Deliver(t.Context(), "other", "r1", nil)
 	require.ErrorIs(t, err, payments.ErrNotFound)
 }

@@ -121,7 +121,7 @@ type heldAfter struct {
 	once          sync.Once
 }
 
-func (p *heldAfter) Charge(ctx context.Context, request psp.ChargeRequest) psp.Result {
+func (p *heldAfter) Charge(ctx context.Context, request psp.ChargeRequest) psp.ChargeResult {
 	result := p.Provider.Charge(ctx, request)
 	p.once.Do(func() { close(p.done) })
 	<-p.release
@@ -153,7 +153,7 @@ type earlyWaiting struct {
 	tell func(psp.Notification)
 }
 
-func (e earlyWaiting) Charge(ctx context.Context, r psp.ChargeRequest) psp.Result {
+func (e earlyWaiting) Charge(ctx context.Context, r psp.ChargeRequest) psp.ChargeResult {
 	result := e.Provider.Charge(ctx, r)
 	e.tell(psp.Notification{Event: psp.EventWaiting, Key: "webhook:" + r.Number, Number: r.Number, Money: r.Money})
 	return result
@@ -181,9 +181,9 @@ type paidWhileAsked struct {
 	tell func()
 }
 
-func (p paidWhileAsked) Query(context.Context, psp.Trade) psp.Result {
+func (p paidWhileAsked) Query(context.Context, psp.Trade) psp.ChargeResult {
 	p.tell()
-	return psp.Result{Verdict: psp.NotFound}
+	return psp.Response{Verdict: psp.NotFound}.ForCharge()
 }
 
 func TestFF10_WebhookForAChargeThatNeverFinishes(t *testing.T) {
@@ -319,8 +319,8 @@ func TestFF27_AlipayAndWeChatBothPay(t *testing.T) {
 // unclosable is a provider whose Close leaves the trade open.
 type unclosable struct{ psp.Provider }
 
-func (unclosable) Close(context.Context, psp.Trade) psp.Result {
-	return psp.Result{Verdict: psp.Pending}
+func (unclosable) Close(context.Context, psp.Trade) psp.CloseResult {
+	return psp.Response{Verdict: psp.Pending}.ForClose()
 }
 
 // paidTwice prepares an order for a double payment. It creates two Stripe PaymentIntents: the first is not paid yet,
@@ -522,8 +522,8 @@ func TestPaymentOfALostOrderIsFoundAgain(t *testing.T) {
 // paidBefore is a provider that reports every charge as already paid, with the transaction ID t1.
 type paidBefore struct{ psp.Provider }
 
-func (paidBefore) Charge(_ context.Context, r psp.ChargeRequest) psp.Result {
-	return psp.Result{Verdict: psp.Succeeded, TradeNo: "t1", Paid: r.Money}
+func (paidBefore) Charge(_ context.Context, r psp.ChargeRequest) psp.ChargeResult {
+	return psp.ChargeResult{Response: psp.Response{Verdict: psp.Succeeded, TradeNo: "t1"}, Paid: r.Money}
 }
 
 func TestStockIsSoldExactlyOnce(t *testing.T) {

@@ -159,7 +159,7 @@ func (w *world) work() {
 	w.t.Helper()
 	w.exec(w.payonceDB, `
 		UPDATE payments.movements SET due_at = now() WHERE due_at IS NOT NULL;
-		UPDATE payments.refusals SET due_at = now() WHERE due_at IS NOT NULL;
+		UPDATE payments.returns SET due_at = now() WHERE due_at IS NOT NULL;
 		UPDATE payments.outbox SET due_at = now() WHERE delivered_at IS NULL`)
 	_, err := w.payonce.Reconciler.Once(w.t.Context())
 	require.NoError(w.t, err)
@@ -173,7 +173,7 @@ func (w *world) settle() {
 		w.work()
 		return w.count(w.payonceDB, `
 			SELECT (SELECT count(*) FROM payments.outbox WHERE delivered_at IS NULL AND withdrawn_at IS NULL)
-			     + (SELECT count(*) FROM payments.refusals WHERE due_at IS NOT NULL)
+			     + (SELECT count(*) FROM payments.returns WHERE due_at IS NOT NULL)
 			     + (SELECT count(*) FROM payments.movements
 			         WHERE kind = 'refund' AND status NOT IN ('succeeded', 'failed'))`) == 0
 	})

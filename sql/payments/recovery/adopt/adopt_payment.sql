@@ -33,7 +33,8 @@ BEGIN
     IF p_merchant IS NOT NULL
         AND payments.owns_charge_id(p_charge_id => v_evidence.mark, p_prefix => v_evidence.prefix, p_order_id => v_evidence.order_id) IS NOT FALSE
     THEN
-        -- If the order does not exist, the case is filed under the provider account instead of the merchant.
+        -- The order may be lost too. The case is then filed under the provider account, which decides where its webhook
+        -- goes. It counts for the order once the shop creates that again.
         PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_evidence.order_id FOR NO KEY UPDATE;
         PERFORM payments.open_case(p_merchant => CASE WHEN FOUND THEN p_merchant ELSE v_evidence.account END,
                                    p_kind => 'unverified_payment', p_order_id => v_evidence.order_id, p_charge_id => NULL,

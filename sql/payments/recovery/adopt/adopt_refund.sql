@@ -79,7 +79,13 @@ BEGIN
            origin = 'client', direct = true, number = v_row.number, metadata = p_request.metadata
      WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id
     RETURNING m.* INTO v_row;
-    IF v_row.retry_of IS NOT NULL THEN
+    -- As an external refund, it paid a debt first. It now makes the promise of a client's refund, or has it.
+    PERFORM payments.retract_promise(p_refund => v_row);
+    PERFORM payments.promise_return(p_refund => v_row, p_adds => CASE
+        WHEN v_row.retry_of IS NULL AND p_request.movement_id IS NOT NULL THEN v_row.amount::bigint ELSE 0 END);
+    IF v_row.retry_of IS NULL THEN
+        PERFORM payments.settle_payments(p_merchant => v_row.merchant, p_order_id => v_row.order_id);
+    ELSE
         PERFORM payments.settle_refund(p_refund => v_row, p_before => v_row.status);
     END IF;
     RETURN v_row;

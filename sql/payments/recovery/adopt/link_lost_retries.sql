@@ -30,6 +30,7 @@ BEGIN
         UPDATE payments.movements AS m
            SET retry_of = coalesce(p_failed.retry_of, p_failed.movement_id), attempt = p_failed.attempt + v_later
          WHERE m.merchant = v_retry.merchant AND m.movement_id = v_retry.movement_id;
+        PERFORM payments.retract_promise(p_refund => v_retry);
         -- The database lost this retry, and any failover since the refund began could be the cause. An operator may
         -- have declared that such a failover lost nothing (the verdict 'harmless'). Change those verdicts to
         -- 'adopted', which means that a lost record was restored from the provider.
