@@ -66,7 +66,7 @@ func (w *world) choose(c *choice, r *rand.Rand) func(*rand.Rand) {
 				lots = append(lots, slices.Repeat([]string{kind.name}, w.weights[kind.name])...)
 			}
 		}
-		for _, kind := range slices.Concat(fulfilmentKinds, backOfficeKinds, failoverKinds, renewalKinds, transferKinds, outageKinds, rejectionKinds) {
+		for _, kind := range slices.Concat(fulfilmentKinds, backOfficeKinds, failoverKinds, renewalKinds, transferKinds, outageKinds, rejectionKinds, returnKinds) {
 			if len(possible[kind]) > 0 {
 				lots = append(lots, slices.Repeat([]string{kind}, w.weights[kind])...)
 			}
@@ -93,6 +93,7 @@ func (w *world) listActions() actions {
 	w.addTransferActions(a)
 	w.addOutageActions(a)
 	w.addRejectionActions(a)
+	w.addReturnActions(a)
 	for _, t := range w.trades {
 		a.addIf(t.awaitsFunds(), "end bank debit", t.name, func(r *rand.Rand) { w.act("bank", t, pick(r, "debit_succeeds", "debit_fails")) })
 		a.addIf(w.canEndRefund(t), "end refund", t.name, func(r *rand.Rand) { w.endRefund(t, chance(r, 0.3)) })

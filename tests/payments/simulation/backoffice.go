@@ -83,12 +83,13 @@ func (i *intent) isPaid(t *trade) bool {
 }
 
 // left returns the part of the payment that has not been returned to the buyer, and is not about to be.
-func (t *trade) left() int64 {
-	left := t.Kept() - t.transferred
+func (t *trade) left() int64 { return t.Kept() + t.Redirected - t.transferred - t.sumPending() }
+
+func (t *trade) sumPending() (total int64) {
 	for _, amount := range t.PendingRefunds {
-		left -= amount
+		total += amount
 	}
-	return left
+	return total
 }
 
 // awaitsFunds reports whether a voucher or a bank debit can still pay the trade.

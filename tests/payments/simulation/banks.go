@@ -60,7 +60,7 @@ func (w *world) finishAtBanks() {
 			w.act("bank", t, "debit_succeeds")
 		}
 		for more := t.Paid > 0; more; {
-			more = w.endRefund(t, true)
+			more = w.endRefund(t, true) || t.Stranded > 0 && w.act("finance", t, "refund_to_buyer")
 		}
 	}
 }
@@ -70,10 +70,13 @@ func (w *world) refundInDashboard(t *trade, amount int64) bool {
 	if t.Provider == alipay || t.Provider == wechat {
 		refund = w.psp.RefundInWalletDashboard
 	}
+	before := t.decisions
+	w.payDebtFirst(t, amount)
 	if refund(t.Provider, t.TradeNo, amount) != nil {
+		t.decisions = before
 		return false
 	}
-	t.staffRefunded = true
+	t.staffRefunded, t.unannounced = true, t.unannounced+amount
 	w.runAs(cause{staff: true}, func() { w.noteAction("finance", t, "dashboard refund") })
 	return true
 }

@@ -59,7 +59,8 @@ func (w *world) checkCases(in *installation) {
 			continue
 		}
 		if o := w.orderOfCase(in, c); o == nil || o.shop != in.shopOfCase(c) || !w.isTrue(c, o, cases) {
-			w.violateOrderf(o, "false_case/"+c.Kind+"/"+c.Detail.Provider, "%s has a case %s for %v, amount %d", in.shopOfCase(c).name, c.Kind, o, c.Detail.Amount)
+			w.violateOrderf(o, "false_case/"+c.Kind+"/"+c.Detail.Provider, "%s has a case %s for %v, amount %d",
+				in.shopOfCase(c).name, c.Kind, o, c.Detail.Amount+c.Detail.Excess)
 		}
 	}
 }
@@ -99,9 +100,6 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
 			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
 			some(func(t *trade) bool { return t.mayRepeatTransfer(c.Detail.Amount) }) ||
-			// A transfer may have been meant for an extra payment, which has then been refunded too.
-			c.Detail.Amount == price && some(func(t *trade) bool { return t.transferred > 0 || t.repaidEarly }) &&
-				some(func(t *trade) bool { return t != o.view.payment && (t.Refunded == price || t.Bounced) }) ||
 			some(func(t *trade) bool { return t.transferred > 0 && t.staffRefunded && t.Bounced })
 	case "order_held": // Without a full refund, WeChat Pay's report of a refund or a lost dispute, nothing is held.
 		return some(func(t *trade) bool {
@@ -112,9 +110,7 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 	case "dispute", "disputed", "fraud_warning", "bank_inquiry":
 		return some(func(t *trade) bool { return t.EverDisputed })
 	case "refund_failed":
-		i := w.findRefund(o, c.Detail.Amount)
-		return some(func(t *trade) bool { return t.Bounced || t != o.view.payment }) || i != nil &&
-			(i.moved == i.overdue || len(i.requests) > 1 || i.handedOver || i.transferred)
+		return some(func(t *trade) bool { return t.Bounced || t != o.view.payment }) || c.Detail.Amount <= w.sumFailed(o)
 	case "unknown_payment":
 		return c.ResolvedAt != nil || some(func(t *trade) bool { return t != o.view.payment })
 	case "unknown_refund":
@@ -124,6 +120,18 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		return c.ResolvedAt != nil // A later statement had the line, or the provider responded again.
 	}
 	return false
+}
+
+// sumFailed returns the most that the shop's failed refunds of an order can have made it owe. A refund that the shop
+// repeats under a new refund_id is promised again.
+func (w *world) sumFailed(o *order) (total int64) {
+	for _, i := range w.intents {
+		mayHaveFailed := i.moved == i.overdue || len(i.requests) > 1 || i.handedOver || i.transferred
+		if i.order == o && i.op == opRefund && mayHaveFailed {
+			total += i.amount * int64(1+i.restarts)
+		}
+	}
+	return total
 }
 
 // excess returns the amount by which a lost dispute and the repayments together exceed the payment.
@@ -137,13 +145,21 @@ func (t *trade) excess() int64 {
 // isTrueExcess reports whether a case states the right excess: the amount that the buyer got back beyond the payment.
 // For example, a payment of 50 is refunded by 20, and a lost dispute then returns all 50. The excess is 20.
 //
-// An open case must state the current excess. But a case may be out of date if it is closed, or if payonce has missed
-// an event (see isReported). Such a case may have counted only some of the payment's refunds and bank transfers. So
-// the check accepts the sum of any subset of them.
+// Without a lost dispute, money that went back beside an unfinished refund, or after a failure that payonce had not
+// heard of, may exceed the promise.
+//
+// After a lost dispute, an open case must state the current excess. But a case may be out of date if it is closed, or
+// if payonce has missed an event (see isReported). Such a case may have counted only some of the payment's refunds and
+// bank transfers. So the check accepts the sum of any subset of them.
 func (w *world) isTrueExcess(c ledger.Case) bool {
 	t := w.findTrade(c.Detail.TradeNo)
-	if t == nil || !t.everLost {
+	switch {
+	case t == nil:
 		return false
+	case c.Detail.Excess <= t.doubtful+max(t.sumReceived()-t.Paid, 0) && !(t.disputeLost && c.ResolvedAt == nil):
+		return true
+	case !t.everLost: // Lost commits can lose the promise of a refund that recovery finds.
+		return w.hasLostCommits(t.order)
 	}
 	w.count("case of an excess after a lost dispute")
 	if c.ResolvedAt == nil && w.isReported(t) {

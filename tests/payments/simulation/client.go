@@ -112,6 +112,8 @@ type intent struct {
 	// amount is different for each refund of an order, so that it identifies the refund in the ledger.
 	amount int64
 	body   map[string]any
+	// hasOwnID means that the refund had a refund_id from its first request on.
+	hasOwnID bool
 
 	key              string
 	keySince, sentAt time.Time
@@ -137,6 +139,8 @@ type intent struct {
 	// startedOver means that the client has resent this refund in a form that payonce cannot recognize as a retry:
 	// with a new refund_id, or with a new key and no refund_id. A 201 response clears it.
 	startedOver bool
+	// restarts counts the retries under a new refund_id.
+	restarts int
 }
 
 // request is one HTTP request for a charge or refund: the first try or a retry.
@@ -198,7 +202,7 @@ func (w *world) refund(o *order, r *rand.Rand) {
 	}
 	i.body = map[string]any{"order_id": o.id, "amount": i.amount}
 	if chance(r, 0.7) {
-		i.body["refund_id"] = o.shop.newRefundID(w.prefixes)
+		i.body["refund_id"], i.hasOwnID = o.shop.newRefundID(w.prefixes), true
 	}
 	w.begin(i)
 }
@@ -284,7 +288,7 @@ func (w *world) retry(i *intent, startOver bool) {
 		w.send(i)
 	case i.last.deniesMovement() || w.readsFailed(i):
 		if startOver {
-			i.body["refund_id"] = i.order.shop.newRefundID(w.prefixes)
+			i.body["refund_id"], i.restarts = i.order.shop.newRefundID(w.prefixes), i.restarts+1
 		}
 		i.startedOver = i.startedOver || startOver || i.op == opRefund && i.body["refund_id"] == nil
 		w.sendWithNewKey(i)

@@ -119,6 +119,9 @@ func (w *world) Observe(provider, op, fault string) {
 	if op == opRefund {
 		w.observeDeliveries()
 		w.checkOwed()
+		for _, t := range w.trades {
+			t.wasAnnounced = w.isAnnounced(t.order)
+		}
 	}
 	w.noteCall(fault != "")
 	if n := len(w.calls); w.recording && n > 0 {

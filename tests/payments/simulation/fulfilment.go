@@ -69,8 +69,8 @@ type fulfilment struct {
 	mistaken []int64
 	// asked is the sum of all refunds that staff have asked for, whatever became of them.
 	asked int64
-	// kept is the most that a member of staff has knowingly left neither delivered nor refunded.
-	kept int64
+	// refunds are those that staff have asked for, and payonce has stored.
+	refunds []*intent
 	// closedCases counts the cases that staff have closed without repaying.
 	closedCases int
 	// observed is the order's latest state that the checker has read.

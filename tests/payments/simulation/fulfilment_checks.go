@@ -33,11 +33,11 @@ const observationsSQL = `
 SELECT jsonb_build_object('order_id', o.order_id, 'deliverable', (payments.derive_order_state(o)).deliverable, 'events', (
            SELECT count(*) FROM payments.outbox AS e
             WHERE e.order_id = o.order_id AND e.kind IN ('order_confirmation', 'order_deliverable')),
-       'step', (payments.decide_next_step(o)).step,
-       'tries', (SELECT r.tries FROM payments.refusals AS r WHERE r.order_id = o.order_id),
+       'step', (payments.decide_next_step(o, a)).step,
+       'tries', (SELECT r.tries FROM payments.returns AS r WHERE r.charge_id = o.paid_charge_id),
        'entries', (SELECT count(*) FROM payments.journal AS j
                     WHERE j.order_id = o.order_id AND j.event NOT IN ('case_refusal_blocked', 'case_refund_failed')),
-       'is_consistent', (payments.derive_order_state(o)).deliverable = ((payments.decide_delivery(o)).reason IS NULL)
+       'is_consistent', (payments.derive_order_state(o)).deliverable = (a.charge_id IS NOT NULL AND a.reason IS NULL)
            AND (
                SELECT string_to_array(o.lane, ' ') <@ l.words AND string_to_array(o.lane, ' ') @> l.words
                       AND (o.status <> 'processing' OR l.is_due IS TRUE)
@@ -46,7 +46,7 @@ SELECT jsonb_build_object('order_id', o.order_id, 'deliverable', (payments.deriv
                          FROM payments.movements AS m
                         WHERE m.order_id = o.order_id AND m.kind = 'charge') AS l (words, is_due)),
        'windows', (SELECT count(*) FROM payments.list_recoveries()))
-  FROM payments.orders AS o ORDER BY o.order_id`
+  FROM payments.orders AS o, payments.get_account(o.merchant, o.paid_charge_id) AS a ORDER BY o.order_id`
 
 // observeDeliveries requires an event for each change of deliverable to true.
 func (w *world) observeDeliveries() {
@@ -107,15 +107,19 @@ func (w *world) checkEarlierReceiver(s *shop, e event) {
 // settleFulfilment lets everything finish without any help from staff or buyers, and checks the final state.
 func (w *world) settleFulfilment() {
 	in := w.installations[0]
+	if w.refundDeclines != nil && chance(newRandom(w.seed, "retry job"), 0.7) {
+		w.retryFailedRefunds()
+	}
 	for _, d := range []time.Duration{2 * time.Minute, 3 * time.Hour, 2 * day, 9 * day} {
 		w.wait(d)
 		w.finishAtBanks()
 	}
 	w.recordLostTransfers(nil)
 	w.awaitRest()
-	// If a successful refund fails later and its webhook is lost, only a statement shows that.
-	hasUnreportedFailure := slices.ContainsFunc(w.trades, func(t *trade) bool { return t.Bounced && !w.isReported(t) })
-	if w.readStatements || hasUnreportedFailure ||
+	w.checkAccounts()
+	// Without a webhook, only a statement shows a failed refund, or a refund in the portal.
+	hasUnreported := slices.ContainsFunc(w.trades, func(t *trade) bool { return len(t.Entries) > 1 && !w.isReported(t) })
+	if w.readStatements || hasUnreported ||
 		slices.ContainsFunc(w.orders, func(o *order) bool { return w.findUnfulfilled(o) != nil }) {
 		w.wait(5 * day)
 		w.importStatements(in.shops[0])
@@ -124,7 +128,10 @@ func (w *world) settleFulfilment() {
 		in.db.syncClock()
 		require.NoError(w.t, in.shops[0].books().Review(w.t.Context()))
 		w.recordTransitions(in)
+		w.recordLostTransfers(nil)
 		w.awaitRest()
+		w.hasStatements = true
+		w.checkAccounts()
 	}
 	for _, o := range w.orders {
 		if !w.aborted {
@@ -138,7 +145,7 @@ func (w *world) settleFulfilment() {
 
 // awaitRest waits until payonce has no refund or event left to send, but for at most a month.
 func (w *world) awaitRest() {
-	const busySQL = `SELECT EXISTS (SELECT FROM payments.refusals WHERE due_at IS NOT NULL)
+	const busySQL = `SELECT EXISTS (SELECT FROM payments.returns WHERE due_at IS NOT NULL)
 		OR EXISTS (SELECT FROM payments.movements WHERE due_at IS NOT NULL AND kind = 'refund')
 		OR EXISTS (SELECT FROM payments.outbox WHERE delivered_at IS NULL AND withdrawn_at IS NULL)`
 	for days := 0; days == 0 || days < 30 && queryAll[bool](w.installations[0].db, busySQL)[0]; days++ {
@@ -153,33 +160,17 @@ var undeliveredKinds = []string{
 	"refunded_at_provider", "payment_reversed", "dispute", "disputed", "order_held",
 }
 
-// sumTransfers returns the bank transfers that count towards a payment. Staff record a transfer on the order, so it
-// counts towards the payment that pays the order. After lost commits, that may be another one than before.
-func (w *world) sumTransfers(t *trade) (total int64) {
-	paying := w.findPaying(t.order)
-	if len(paying) == 0 {
-		return t.transferred
-	}
-	for _, other := range t.order.trades {
-		if t == paying[0] {
-			total += other.transferred
-		}
-	}
-	return total
-}
-
 // findUnfulfilled returns a payment of the order that has no shipment, is not returned in full, has no open case
-// and was not kept by a member of staff.
+// and was not written off.
 func (w *world) findUnfulfilled(o *order) *trade {
-	in := o.shop.installation
-	cases := slices.DeleteFunc(listCases(in), func(c ledger.Case) bool { return w.orderOfCase(in, c) != o })
+	cases := w.listCasesOf(o)
 	rules, paying := ledger.Rules{Statements: true, Unmarked: w.walletRules.OmitPassback}, w.findPaying(o)
 	for _, t := range o.payments() {
 		isPaying := slices.Contains(paying, t)
-		left := t.left() + t.transferred - w.sumTransfers(t)
-		isSettled := isPaying && (o.shipments > 0 || left <= o.kept)
-		if left > 0 && !isSettled && !slices.ContainsFunc(cases, func(c ledger.Case) bool {
-			return isPaying && c.IsOpen(undeliveredKinds...) || !isPaying && rules.ReportsExcess(c, &t.Payment)
+		isSettled := isPaying && o.shipments > 0 || w.sumReturned(t) >= t.Paid
+		if !isSettled && !slices.ContainsFunc(cases, func(c ledger.Case) bool {
+			return t.Paid < price && c.IsOpen("amount_mismatch") ||
+				isPaying && c.IsOpen(undeliveredKinds...) || !isPaying && rules.ReportsExcess(c, &t.Payment)
 		}) {
 			return t
 		}
@@ -198,9 +189,8 @@ func (w *world) checkFulfilled(o *order) {
 	}
 	isUntouched, kept := !o.staffRefunded, int64(0)
 	for _, t := range o.payments() {
-		// A refund in the dashboard is left out, because it can follow a bank transfer unknown to payonce.
-		// So is a transfer for another payment, which staff may have made before this one existed.
-		if t.Refunded+min(t.transferred, w.sumTransfers(t)) > t.Paid && !t.staffRefunded {
+		// Staff can return too much by themselves, in the dashboard or by a transfer. checkExcess requires a case then.
+		if t.sumReceived() > t.Paid && !t.staffRefunded && !t.repaidBlindly {
 			w.violatef("fulfilment/returned_twice/"+t.Provider, "%s has %d refunded and %d transferred",
 				t.name, t.Refunded, t.transferred)
 		}
@@ -219,17 +209,16 @@ func (w *world) checkFulfilled(o *order) {
 // checkHandOver requires a cause for each case that hands the refund of a refused order over to staff.
 func (w *world) checkHandOver(o *order) {
 	for _, cause := range queryAll[string](o.shop.installation.db, `
-		SELECT CASE WHEN c.kind = 'refusal_blocked' THEN c.detail ->> 'cause'
+		SELECT CASE WHEN r.refusal <> 'failed' THEN r.refusal
 		            WHEN r.tries >= 10 THEN 'last_try'
-		            WHEN c.detail ->> 'failure_code' = ANY ($2) THEN 'final_decline'
+		            WHEN EXISTS (SELECT FROM payments.journal AS j
+		                          WHERE j.order_id = r.order_id AND j.detail ->> 'failure_code' = ANY ($2))
+		                THEN 'final_decline'
 		            WHEN EXISTS (SELECT FROM payments.movements AS m
-		                          WHERE m.retry_of = r.refund_id AND m.origin = 'manual' AND m.status = 'failed'
-		                            AND m.trade_no = c.detail ->> 'trade_no') THEN 'reversed'
+		                          WHERE m.of_id = r.charge_id AND m.origin = 'manual' AND m.status = 'failed') THEN 'reversed'
 		            ELSE 'came_back' END
-		  FROM payments.refusals AS r JOIN payments.cases AS c USING (order_id)
-		 WHERE r.order_id = $1
-		   AND (c.kind = 'refusal_blocked' OR c.kind = 'refund_failed' AND c.detail ->> 'refund_id' = r.refund_id)
-		 ORDER BY c.case_id`, o.id, w.listFinalDeclines()) {
+		  FROM payments.returns AS r
+		 WHERE r.order_id = $1 AND r.refusal <> 'automatic'`, o.id, w.listFinalDeclines()) {
 		w.count("refusal handed over:", cause)
 		some := func(is func(*trade) bool) bool { return slices.ContainsFunc(o.payments(), is) }
 		isTrue := map[string]bool{
@@ -240,8 +229,8 @@ func (w *world) checkHandOver(o *order) {
 			"lost_commits":  w.hasRecovered(),
 			"lost_dispute":  some(func(t *trade) bool { return t.EverDisputed }),
 			"resolved_case": o.closedCases > 0,
-			"remainder":     len(o.mistaken) > 0,
-			"reversed":      len(o.mistaken) > 0, // a repayment that had replaced a rejected try
+			"remainder":     some(func(t *trade) bool { return t.Redirected > 0 }),
+			"reversed":      len(o.mistaken) > 0,
 		}
 		if !isTrue[cause] {
 			w.violatef("fulfilment/needless_case/"+cause, "the refund of %s was handed over to staff", o)

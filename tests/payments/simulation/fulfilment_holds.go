@@ -12,6 +12,50 @@ import (
 	"github.com/payonce/payonce/internal/rig/ledger"
 )
 
+func (w *world) readPage(o *order) operator.Order {
+	o.shop.installation.db.syncClock()
+	page, err := o.shop.installation.db.desk.Order(w.t.Context(), o.shop.name, o.id)
+	require.NoError(w.t, err)
+	return page
+}
+
+func (w *world) listCasesOf(o *order) []ledger.Case {
+	in := o.shop.installation
+	return slices.DeleteFunc(listCases(in), func(c ledger.Case) bool { return w.orderOfCase(in, c) != o })
+}
+
+// listAccountCases returns the open cases about the debts and holds of an order.
+func (w *world) listAccountCases(o *order) []operator.Case {
+	filter := operator.CaseFilter{Merchant: o.shop.name, OrderID: o.id, State: "open", Limit: 100}
+	cases, err := o.shop.installation.db.desk.Cases(w.t.Context(), filter)
+	require.NoError(w.t, err)
+	return slices.DeleteFunc(cases, func(c operator.Case) bool { return c.State == nil || c.State.Follows == "" })
+}
+
+func (w *world) findPayment(o *order, chargeID string) *trade {
+	for _, t := range o.payments() {
+		if w.findChargeID(t) == chargeID {
+			return t
+		}
+	}
+	return nil
+}
+
+// writeOff closes a case. For a debt or hold, that is a decision about the amount that the case shows.
+func (w *world) writeOff(o *order, id int64) {
+	w.logf("staff close a case of %s", o)
+	for _, c := range w.listAccountCases(o) {
+		if t := w.findPayment(o, c.State.ChargeID); c.ID == id && t != nil && c.State.AtStake > 0 {
+			w.notef("that writes off %d of %s", c.State.AtStake, t.name)
+			t.writtenOff[id] = c.State.AtStake
+		}
+	}
+	w.useDesk(o, func(desk *operator.Desk, _ operator.Order) error {
+		_, err := desk.ResolveCase(w.t.Context(), id, "staff", "settled")
+		return err
+	})
+}
+
 // useDesk lets staff act on an order as the console shows it now.
 func (w *world) useDesk(o *order, act func(*operator.Desk, operator.Order) error) {
 	in := o.shop.installation
@@ -37,6 +81,9 @@ func (w *world) recordWrongRepayment(t *trade, r *rand.Rand) {
 	wrong := operator.Repayment{
 		Reference: w.newName("mistake"), Amount: w.pickReturn(t, r), Actor: "staff", Reason: "a mistake",
 	}
+	before := t.decisions
+	wrong.ChargeID = w.findChargeID(t)
+	w.payDebtFirst(t, wrong.Amount)
 	w.logf("staff record a repayment of %d on %s by mistake, and reverse it", wrong.Amount, o)
 	w.useDesk(o, func(desk *operator.Desk, shown operator.Order) error {
 		result, err := desk.RecordRepayment(w.t.Context(), shown, wrong)
@@ -47,44 +94,59 @@ func (w *world) recordWrongRepayment(t *trade, r *rand.Rand) {
 		return err
 	})
 	if right := int64(300 + w.step); chance(r, 0.3) && right < wrong.Amount {
-		o.staffRefunded = true
+		o.staffRefunded, t.decisions = true, before
 		w.transferAs(wrong.Reference, t, right, nil)
 	}
 }
 
-// closeWithoutRepaying closes a case although the buyer has got nothing. That is a decision to keep the money only if
-// the refund of a refused order has been handed over to staff.
+// closeWithoutRepaying closes a case although the buyer has got nothing.
 func (w *world) closeWithoutRepaying(c ledger.Case) {
 	o := w.orderOfCase(w.installations[0], c)
-	const handedOverSQL = `SELECT payments.has_refusal_ended(r) FROM payments.refusals AS r WHERE r.order_id = $1`
-	if slices.Contains(queryAll[bool](o.shop.installation.db, handedOverSQL, o.id), true) {
-		o.kept = price
-	}
 	o.closedCases++
-	w.resolveByHand(c, "the buyer does not respond")
+	w.writeOff(o, c.ID)
 }
 
-// decideHold takes one of the three choices of a held order. Staff may also deliver after the case was closed.
+// decideHold takes one of the three choices of a debt or hold. Staff may also deliver after the case was closed.
 func (w *world) decideHold(c ledger.Case, r *rand.Rand) {
 	o := w.orderOfCase(w.installations[0], c)
-	paying := w.findPaying(o)
-	switch choice := r.IntN(3); {
-	case choice == 0 && c.ResolvedAt == nil:
-		w.count("held order", "kept")
-		o.kept = max(o.kept, c.Detail.Amount)
-		w.resolveByHand(c, "kept")
-	case choice == 1 && c.ResolvedAt == nil && len(paying) > 0 && paying[0].left() > 0:
-		w.count("held order", "refund")
-		w.refundByHand(paying[0], r)
-	default:
-		w.useDesk(o, func(desk *operator.Desk, shown operator.Order) error {
-			seen := operator.Hold{CaseID: c.ID, Amount: c.Detail.Amount}
-			outcome, err := desk.DeliverOrder(w.t.Context(), shown, seen, "staff", "the buyer wants the goods")
-			w.logf("staff deliver %s: %s", o, outcome)
-			w.count("held order", string(outcome))
-			return err
-		})
+	for _, t := range w.findPaying(o) {
+		switch choice := r.IntN(3); {
+		case choice == 0 && c.ResolvedAt == nil:
+			w.count("held order", "kept")
+			w.writeOff(o, c.ID)
+		case choice == 1 && c.ResolvedAt == nil && t.left() > 0:
+			w.count("held order", "refund")
+			w.refundByHand(t, w.pickReturn(t, r))
+		case len(t.unrecorded) == 0: // Staff know their own transfers.
+			w.deliverByHand(t)
+		}
 	}
+}
+
+// deliverByHand withdraws the unpaid part of a promise, and a write-off of all that is left.
+func (w *world) deliverByHand(t *trade) {
+	w.useDesk(t.order, func(desk *operator.Desk, page operator.Order) error {
+		if page.Hold == nil {
+			return nil
+		}
+		shown := page.FindAccount(*page.PaidChargeID)
+		isInformed := w.isInformed(t, shown)
+		outcome, err := desk.DeliverOrder(w.t.Context(), page, *page.Hold, "staff", "the buyer wants the goods")
+		w.logf("staff deliver %s: %s", t.order, outcome)
+		w.count("held order", string(outcome))
+		if outcome != operator.OrderDelivered {
+			return err
+		}
+		if page.Hold.Amount <= shown.WrittenOff {
+			clear(t.writtenOff)
+		}
+		if t.isShown = false; isInformed {
+			t.least, t.most = min(t.least, t.sumGone()+t.Stranded), min(t.most, t.sumGone()+t.Stranded)
+		} else {
+			t.least = 0
+		}
+		return err
+	})
 }
 
 // checkHolds requires a cause for each hold. Nobody has promised the money of a dispute that is open or was won.
@@ -99,7 +161,7 @@ func (w *world) checkHolds(o *order) {
 	isExplained := promised >= price || !o.refusedAt.IsZero() || w.hasLostCommits(o) ||
 		slices.ContainsFunc(o.payments(), func(t *trade) bool { return t.staffRefunded || t.everLost })
 	for _, c := range listCases(o.shop.installation) {
-		if c.OrderID == o.id && c.Kind == operator.KindHeld && !isExplained {
+		if c.OrderID == o.id && c.Kind == "order_held" && !isExplained {
 			w.violatef("fulfilment/needless_hold", "%s is held, but only %d was ever promised", o, promised)
 		}
 	}

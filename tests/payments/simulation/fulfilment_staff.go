@@ -5,12 +5,6 @@ package simulation
 import (
 	"math/rand/v2"
 	"net/http"
-	"slices"
-
-	"github.com/stretchr/testify/require"
-
-	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/rig/ledger"
 )
 
 // The actions that withFulfilment enables.
@@ -49,7 +43,7 @@ func (w *world) addFulfilmentActions(a actions) {
 			}
 		})
 		for _, t := range w.findPaying(o) {
-			a.addIf(t.left() > 0, staffRefund, o.String(), func(r *rand.Rand) { w.refundByHand(t, r) })
+			a.addIf(t.left() > 0, staffRefund, o.String(), func(r *rand.Rand) { w.refundByHand(t, w.pickReturn(t, r)) })
 			a.addIf(t.left() > 0, staffRepay, o.String(), func(r *rand.Rand) { w.repayByHand(t, r) })
 			a.addIf(t.left() > 0, staffErr, o.String(), func(r *rand.Rand) { w.recordWrongRepayment(t, r) })
 		}
@@ -61,12 +55,13 @@ func (w *world) addFulfilmentActions(a actions) {
 	}
 	for _, c := range listCases(w.installations[0]) {
 		a.addIf(c.IsOpen("oversold"), staffResolve, c.OrderID, func(*rand.Rand) {
-			w.resolveByHand(c, "restocked")
+			w.writeOff(w.orderOfCase(w.installations[0], c), c.ID)
 		})
 		name := c.OrderID + " " + c.Kind
 		a.addIf(c.IsOpen("refund_failed", "refusal_blocked", "refunded_at_provider"), staffClose, name,
 			func(*rand.Rand) { w.closeWithoutRepaying(c) })
-		a.addIf(c.Kind == operator.KindHeld, staffDecide, name, func(r *rand.Rand) { w.decideHold(c, r) })
+		a.addIf(c.Kind == "order_held" || c.Kind == "refund_failed", staffDecide, name,
+			func(r *rand.Rand) { w.decideHold(c, r) })
 	}
 }
 
@@ -83,7 +78,7 @@ func (w *world) pickReturn(t *trade, r *rand.Rand) int64 {
 }
 
 // refundByHand refunds a part of the payment or all that is left. Staff give up after any error.
-func (w *world) refundByHand(t *trade, r *rand.Rand) {
+func (w *world) refundByHand(t *trade, amount int64) {
 	o := t.order
 	if t.transferred > 0 && !w.isAtRest(t) {
 		return
@@ -91,13 +86,38 @@ func (w *world) refundByHand(t *trade, r *rand.Rand) {
 	w.allowReturn(o)
 	o.staffRefunded = true
 	o.touch()
-	i := &intent{name: w.newName(opRefund), op: opRefund, order: o, amount: w.pickReturn(t, r)}
+	i := &intent{name: w.newName(opRefund), op: opRefund, order: o, amount: amount}
+	i.body = map[string]any{"order_id": o.id, "refund_id": i.name, "amount": i.amount}
 	o.asked += i.amount
-	w.logf("staff refund %d of %s", i.amount, o)
-	w.runAs(cause{request: &request{intent: i}}, func() {
-		body := map[string]any{"order_id": o.id, "refund_id": i.name, "amount": i.amount}
-		w.notef("%s", w.call(o.shop, http.MethodPost, "/v1/refunds", i.name, body))
+	least, most := t.least, t.most
+	w.promise(t, i.amount)
+	w.sendRefund(i)
+	if i.last.code == http.StatusCreated || i.last.code == http.StatusPaymentRequired ||
+		w.get(o.shop, "refunds", i.name).code == http.StatusOK {
+		o.refunds = append(o.refunds, i)
+	} else { // payonce did not take the request.
+		t.least, t.most = least, most
+	}
+}
+
+// sendRefund sends a refund for staff, with a new key.
+func (w *world) sendRefund(i *intent) {
+	o, sent := i.order, &request{intent: i}
+	w.logf("staff send %s of %s (%d)", i.name, o, i.amount)
+	o.touch()
+	w.runAs(cause{request: sent}, func() {
+		i.last = w.call(o.shop, http.MethodPost, "/v1/refunds", w.newName("key"), i.body)
 	})
+	w.notef("%s %s", i.last, i.last.ProviderCode)
+	w.count("response refund by staff", i.last.String())
+	// After a rejection, payonce must ask the provider, whose response shows a full refund or a dispute.
+	if i.last.code == http.StatusPaymentRequired && w.trouble.fault == "" {
+		for _, t := range w.findPaying(o) {
+			// WeChat Pay says only that there is some refund, which may be one that payonce knows.
+			isVague := t.Provider == wechat && (t.Refunded > t.unannounced || t.Bounced)
+			t.isShown = t.isShown || t.sumRefunded() == t.Paid && !isVague || t.Disputed == t.Paid
+		}
+	}
 	w.recordTransitions(o.shop.installation)
 }
 
@@ -107,16 +127,4 @@ func (w *world) repayByHand(t *trade, r *rand.Rand) {
 		t.order.staffRefunded = true
 		w.transfer(t, w.pickReturn(t, r), nil)
 	}
-}
-
-func (w *world) resolveByHand(c ledger.Case, reason string) {
-	in := w.installations[0]
-	w.logf("staff close the case %s of %s: %s", c.Kind, c.OrderID, reason)
-	in.db.syncClock()
-	stop := w.checkInMeanwhile(in)
-	_, err := in.db.desk.ResolveCase(w.t.Context(), c.ID, "staff", reason)
-	stop()
-	require.NoError(w.t, err)
-	w.orders[slices.IndexFunc(w.orders, func(o *order) bool { return o.id == c.OrderID })].touch()
-	w.recordTransitions(in)
 }

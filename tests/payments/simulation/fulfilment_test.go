@@ -4,17 +4,17 @@ package simulation
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"testing"
-
-	"github.com/stretchr/testify/require"
 )
 
-func TestFulfilment(t *testing.T) {
+func TestFulfilment(t *testing.T) { runFirstSeeds(t, newFulfilmentHistory) }
+
+func runFirstSeeds(t *testing.T, create func(uint64) history) {
+	t.Helper()
 	found, l := newFindings(), newLab(t)
 	for seed := uint64(1); seed <= 100; seed++ {
-		h := newFulfilmentHistory(seed)
+		h := create(seed)
 		got := l.runIsolated(h)
 		for _, signature := range found.add(fmt.Sprint("seed ", seed), got) {
 			report(t, l, h, got, signature)
@@ -37,69 +37,48 @@ func TestRegressionSeedsOfFulfilment(t *testing.T) {
 
 func errs(s setup) bool { return s.weights[staffErr] > 0 && s.weights[staffClose] > 0 }
 
-// Version 0.8.0 estimated the reason refund_failed from timestamps, and opened no case for a held order.
-func TestMoneyHeldWithoutACaseIsFound(t *testing.T) {
-	l := newLab(t)
-	defer l.mutate(t, "open_case", "v_stops IS TRUE", "NULL")()
-	defer l.mutate(t, "review_hold", "v_hold.cause IS NOT NULL", "false")()
-	seed, signature := l.search(regexp.MustCompile("^fulfilment/payment_kept"), errs, 18, newFulfilmentHistory)
-	require.NotZero(t, seed)
-	t.Logf("seed %d: %s", seed, signature)
-}
-
 func TestBrokenRulesOfFulfilmentAreFound(t *testing.T) {
 	l := newLab(t)
 	meetsRefunds := func(s setup) bool { return s.weights[staffRefund] > 0 && s.goods > 0 }
 	meetsDisputes := func(s setup) bool { return s.weights["dispute"] > 0 && slices.Contains(s.providers, stripe) }
 	failsOften := func(s setup) bool { return s.weights["toggle shop"] > 1 }
 	losesTransfers := func(s setup) bool { return s.weights[staffRepay] > 0 && s.losses > 0 && s.goods == 0 }
-	for _, m := range []struct {
-		rule, function, original, broken, violation string
-		relevant                                    func(setup) bool
-		seed                                        uint64
-	}{
-		{
-			"a returned payment is not delivered", "describe_hold",
-			"remainder = 0", "false", "shipped_returned", meetsRefunds, 242,
-		},
-		{
-			"each change to deliverable has an event", "review_delivery",
-			"IF NOT v_withheld", "IF false", "no_event", meetsDisputes, 77,
-		},
-		{
-			"a waiting refusal goes on", "review_delivery",
-			"greatest(r.paused_until, v_now)", "NULL", "payment_kept", errs, 6,
-		},
-		{
-			"a refusal withdraws its confirmation", "refuse_order",
-			"e.delivered_at IS NULL", "false", "confirmed_after_refusal", failsOften, 42,
-		},
-		{
-			"lost commits may hide a repayment", "decide_refusal",
-			"WHEN v_predates_loss THEN", "WHEN false THEN", "returned_twice", losesTransfers, 210,
-		},
-		{
-			"closing a failed refund's case is no decision to keep the money", "find_keeper",
-			"IF p_order.refused_at IS NOT NULL OR", "IF true OR", "payment_kept", errs, 18,
-		},
-		{
-			"delivering a held order has an event", "operator_deliver_order",
-			"'order_confirmation' END)", "'order_confirmation' END) WHERE false", "no_event", errs, 25,
-		},
-		{
-			"a page promises only a refund that will be sent", "decide_next_step",
-			"WHEN 'rest' THEN NULL", "WHEN 'rest' THEN 'refund_due'", "false_promise", errs, 1,
-		},
-	} {
-		t.Run(m.rule, func(t *testing.T) {
-			restore := l.mutate(t, m.function, m.original, m.broken)
-			defer restore()
-			violation := regexp.MustCompile("^fulfilment/" + m.violation)
-			seed, signature := l.search(violation, m.relevant, m.seed, newFulfilmentHistory)
-			require.NotZero(t, seed, "no history has the violation %s", m.violation)
-			t.Logf("seed %d: %s", seed, signature)
-			restore()
-			require.Empty(t, l.run(newFulfilmentHistory(seed)).violations, "the mutation is not the cause")
-		})
+	refusesUnmarked := func(s setup) bool {
+		return s.walletRules.OmitPassback && s.providers[0] == alipay && s.goods == 0
 	}
+	check := func(relevant func(setup) bool, m mutation) {
+		m.violation = "fulfilment/" + m.violation
+		l.requireFoundIn(t, newFulfilmentHistory, m, relevant)
+	}
+	check(meetsRefunds, mutation{
+		"a returned payment is not delivered", "describe_payment", "= 0 THEN 'returned'", "= 0 THEN NULL",
+		"shipped_returned", 242,
+	})
+	check(meetsDisputes, mutation{
+		"each change to deliverable has an event", "settle_payments", "IF v_order.withheld AND", "IF false AND",
+		"no_event", 77,
+	})
+	check(errs, mutation{
+		"a refused order is refunded", "settle_payments", "WHEN v_account.is_due", "WHEN false", "payment_kept", 13,
+	})
+	check(failsOften, mutation{
+		"a refusal withdraws its confirmation", "refuse_order", "e.delivered_at IS NULL", "false",
+		"confirmed_after_refusal", 42,
+	})
+	check(losesTransfers, mutation{
+		"lost commits may hide a repayment", "decide_refusal", "WHEN v_predates_loss THEN", "WHEN false THEN",
+		"returned_twice", 210,
+	})
+	check(errs, mutation{
+		"money is not held without a case", "update_account_case", "BEGIN", "BEGIN RETURN NULL;", "payment_kept", 18,
+	})
+	check(errs, mutation{
+		"delivering a held order has an event", "operator_deliver_order", "PERFORM payments.settle_payments(",
+		"UPDATE payments.orders SET withheld = false WHERE order_id = p_order_id; PERFORM payments.settle_payments(",
+		"no_event", 25,
+	})
+	check(refusesUnmarked, mutation{
+		"a page promises only a refund that will be sent", "decide_next_step", "ELSE 'case_due'", "ELSE 'refund_due'",
+		"false_promise", 442,
+	})
 }

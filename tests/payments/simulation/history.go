@@ -86,6 +86,15 @@ func newHistory(seed uint64) history {
 	return h
 }
 
+// newAnyHistory gives a quarter of the seeds returnsTheme, and leaves the others to newHistory. Regression seeds and
+// seeded bugs name the function that made their history, so a new theme here does not change them.
+func newAnyHistory(seed uint64) history {
+	if chance(newRandom(seed, "returns theme"), 0.25) {
+		return newReturnsHistory(seed)
+	}
+	return newHistory(seed)
+}
+
 func newPlainHistory(seed uint64) history {
 	h := history{seed: seed, dice: rolls.Example(int(seed)), chosen: new([stepsPerHistory]choice)} //nolint:gosec // seeds are small
 	h.ending = pick(newRandom(seed, "ending"), refundsRetried, refundsRetried, clientsRetry, clientsGiveUp)
@@ -97,8 +106,8 @@ func (h history) setup() setup {
 	switch h.theme {
 	case fulfilmentTheme:
 		return s.withFulfilment(h.seed)
-	case owedTheme:
-		return s.withRejectedRefunds(h.seed)
+	case returnsTheme:
+		return s.withReturns(h.seed)
 	case backOfficeTheme:
 		return s.withBackOffice(h.seed)
 	case failoverTheme:
@@ -145,6 +154,7 @@ func (l *lab) run(h history) result {
 		}
 		w.disarmFaults()
 		w.checkOwed()
+		w.checkAccounts()
 		if n%8 == 0 { // A check after every step would slow the simulation down.
 			w.checkStatuses(w.installations[0])
 		}

@@ -134,7 +134,7 @@ func (l serverLog) Write(line []byte) (int, error) {
 // none, but never miss any.
 const (
 	dueWorkSQL = `SELECT EXISTS (SELECT FROM payments.movements WHERE due_at <= $1) OR EXISTS (SELECT FROM payments.orders WHERE due_at <= $1)
-    OR EXISTS (SELECT FROM payments.refusals WHERE due_at <= $1)
+    OR EXISTS (SELECT FROM payments.returns WHERE due_at <= $1)
     OR EXISTS (SELECT FROM payments.cases WHERE resolved_at IS NULL AND kind LIKE 'unknown%')`
 	dueEventsSQL = `SELECT EXISTS (SELECT FROM payments.outbox WHERE due_at <= $1 AND delivered_at IS NULL AND withdrawn_at IS NULL)`
 )

@@ -145,7 +145,7 @@ func (w *world) checkPayment(o *order, chargeID string) {
 		}
 	}
 	switch t := o.view.payment; {
-	case t == nil:
+	case t == nil || t.Paid != price:
 		w.violateOrderf(o, "confirmed_unpaid/"+charge.Provider, "%s is confirmed by a charge that its buyer did not pay", o)
 	case !o.cancelledAt.IsZero() && cmp.Or(t.submittedAt, t.paidAt).After(o.cancelledAt):
 		w.violateOrderf(o, "confirmed_after_cancel/"+t.Provider, "%s is confirmed by a payment %s after its cancel", o, t.paidAt.Sub(o.cancelledAt))
@@ -199,13 +199,6 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 	if t.reversed && t.Refunded == t.Paid && o.view.confirmed && !returnedByStaff && !reported {
 		add("payment_returned/"+t.Provider, "payonce returned %s, which pays the order", t.name)
 	}
-	// A failed refund needs an open refund_failed case, except after these steps:
-	//  1. A refund fails, which opens the refund_failed case.
-	//  2. The merchant loses a dispute over the payment. The buyer has the money back, so the case is resolved.
-	//  3. The bank reverses its decision and takes the money from the buyer, who is owed the refund again.
-	//  4. payonce learns of that only from the provider's statement. An open "disputed" case then tells the operator to
-	//     repay the buyer.
-	wonUnreported := t.everLost && !t.disputeLost && recorded.Disputed > 0 && final.HasOpenCase("disputed")
 	for _, i := range w.intents {
 		lacksCase := func(kinds ...string) bool {
 			return !slices.ContainsFunc(cases, func(c ledger.Case) bool {
@@ -219,11 +212,28 @@ func (w *world) findDiscrepancies(o *order, recorded response, cases []ledger.Ca
 		case i.moved > 1 && i.repaidEarly && lacksCase("refunded_twice"):
 			add("double_refund/transfer", "%s was paid out and repaid by transfer", i.name)
 		case i.moved == 0 && i.wasAccepted() && t.left() >= i.amount &&
-			lacksCase("missing_refund") && (lacksCase("refund_failed") && !wonUnreported || !o.view.failed[i.amount]):
+			lacksCase("missing_refund") && (!w.isDebtShown(i, t, cases) || !o.view.failed[i.amount]):
 			add("refund_lost/"+t.Provider, "%s was accepted, but the buyer has no money", i.name)
 		}
 	}
 	return found
+}
+
+// isDebtShown reports whether open cases show what is still owed of the failed refund i. Money that went back without
+// a new refund_id of the shop may have paid that debt.
+func (w *world) isDebtShown(i *intent, t *trade, cases []ledger.Case) bool {
+	covered := t.sumGone() + t.Disputed
+	for _, other := range w.intents {
+		if other.order == i.order && other.op == opRefund && other.hasOwnID {
+			covered -= other.amount * int64(min(other.moved, 1))
+		}
+	}
+	for _, c := range cases {
+		if c.IsOpen("refund_failed") {
+			covered += c.Detail.Amount
+		}
+	}
+	return covered >= i.amount
 }
 
 // checkFinalState runs after the faults have stopped and all deadlines have passed.

@@ -54,6 +54,7 @@ func (o *order) payments() []*trade {
 // trade is a provider's payment with the sums of its ledger entries.
 type trade struct {
 	ledger.Payment
+	decisions
 
 	name  string
 	order *order
@@ -123,6 +124,7 @@ func (w *world) readLedger() {
 				t.debiting, t.submittedAt = true, clock.Now()
 			}
 		}
+		accepted := t.Refunded + t.sumPending()
 		t.Trade = current
 		if ended || len(entries) > 0 {
 			t.order.touch()
@@ -144,11 +146,18 @@ func (w *world) readLedger() {
 		for _, entry := range entries {
 			w.book(t, entry)
 		}
+		switch more := t.Refunded + t.sumPending() - accepted; {
+		case more > 0 && w.cause.overdue:
+			t.unannounced, t.doubtful = t.unannounced+more, t.doubtful+more
+		case more > 0 && w.cause.shop != nil && !w.cause.postponed:
+			w.checkSent(t)
+		}
 	}
 }
 
 func (w *world) addTrade(opened pspsim.Trade) {
 	t := &trade{Payment: ledger.Payment{Trade: pspsim.Trade{Payable: true}}, name: w.newName("trade"), order: w.ownerOf(opened)}
+	t.writtenOff, t.unrecorded = map[int64]int64{}, map[int64]int64{}
 	w.noteDebit(t)
 	w.trades, t.order.trades = append(w.trades, t), append(t.order.trades, t)
 	w.notef("ledger: %s opens %s for %s", opened.Provider, t.name, t.order)
@@ -184,6 +193,7 @@ func (w *world) book(t *trade, entry pspsim.Entry) {
 	w.notef("LEDGER: %s %d on %s", entry.Kind, entry.Amount, t.name)
 	w.count("ledger", t.Provider, entry.Kind)
 	t.Book(entry)
+	t.isShown = t.isShown && entry.Kind != "refund_failed" && entry.Kind != "dispute_won"
 	switch entry.Kind {
 	case opCharge:
 		t.paidAt = entry.At
@@ -196,6 +206,7 @@ func (w *world) book(t *trade, entry pspsim.Entry) {
 		t.repayments = append(t.repayments, entry.Amount)
 		w.bookRefund(t, entry.Amount)
 	case "refund_failed":
+		t.doubtful += entry.Amount
 		if i := w.refundOf(t, entry.Amount); i != nil && i.moved > 0 {
 			i.moved--
 		}

@@ -151,7 +151,7 @@ func (w *world) makeMove(p path, n int) {
 	case opRefund:
 		amount := int64(300 + w.step)
 		w.begin(&intent{
-			name: w.newName(opRefund), op: opRefund, order: o, amount: amount,
+			name: w.newName(opRefund), op: opRefund, order: o, amount: amount, hasOwnID: true,
 			body: map[string]any{"order_id": o.id, "amount": amount, "refund_id": o.shop.newRefundID(false)},
 		})
 	case payFirst:

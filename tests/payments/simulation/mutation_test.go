@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -68,15 +69,21 @@ func TestBrokenRulesAreFound(t *testing.T) {
 func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	l := newLab(t)
 	for _, m := range []mutation{
-		{"a dispute repays a failed refund", "describe_case_state", "'disputed', v_sums.disputed", "'disputed', 0", "harmful_advice/more_than_paid", 48},
-		{"a later refund may replace a failed one", "describe_case_state", "'later', v_later +", "'later', 0 *", "harmful_advice/repaid_already", 11},
 		{
-			"a dispute's advice counts a later refund", "describe_case_state", "'refunded', v_sums.refunded",
-			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, 0)", "harmful_advice/refunded_dispute_accepted", 48,
+			"a dispute repays a failed refund", "sum_returns", "WHEN m.status = 'failed'",
+			"WHEN m.status = 'failed' OR m.kind = 'dispute'", "harmful_advice/more_than_paid", 50,
 		},
 		{
-			"a dispute's advice drops a failed refund", "describe_case_state", "'refunded', v_sums.refunded",
-			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, v_sums.refunded)", "harmful_advice/no_refund_to_prove", 135,
+			"a later refund may replace a failed one", "describe_case_state", "cardinality(v_later) *", "0 *",
+			"harmful_advice/repaid_already", 43,
+		},
+		{
+			"a dispute's advice counts a later refund", "describe_case_state", "'refunded', coalesce(",
+			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, 0, ", "harmful_advice/refunded_dispute_accepted", 48,
+		},
+		{
+			"a dispute's advice drops a failed refund", "describe_case_state", "'refunded', coalesce(",
+			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, ", "harmful_advice/no_refund_to_prove", 135,
 		},
 		{"a pending dashboard refund counts", "apply_refund_event", "v_match.outcome <> 'unknown_refund'", "true", "harmful_advice/repaid_already", 159},
 		{"a voucher is not stuck", "decide_attempt", "evidence.submitted IS TRUE", "false", "harmful_advice/payment_can_arrive", 12},
@@ -85,16 +92,16 @@ func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 	}
 	// The next mutation causes a double refund only if a second safeguard is off too: payonce refuses to retry a
 	// refund whose money the buyer has received in another way.
-	defer l.mutate(t, "is_refund_replaced", "BEGIN", "BEGIN RETURN false;")()
+	defer l.mutate(t, "is_refund_covered", "BEGIN", "BEGIN RETURN true;")()
 	l.requireFound(t, mutation{
-		"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 43,
+		"a transfer completes its refund", "operator_record_repayment", "AND m.amount = p_amount", "AND false", "double_refund", 56,
 	}, hasStripeBackOffice)
 }
 
 func TestBrokenRulesOfFailoversAreFound(t *testing.T) {
 	l := newLab(t)
 	l.requireFound(t, mutation{
-		"a harmless failover delays no refund", "weigh_loss", "r.verdict IS DISTINCT FROM 'harmless'", "true", "needless_block/recovery", 1334,
+		"a harmless failover delays no refund", "weigh_loss", "r.verdict IS DISTINCT FROM 'harmless'", "true", "needless_block/recovery", 1408,
 	}, func(s setup) bool { return s.weights["end recovery"] > 2 && slices.Contains(s.providers, stripe) })
 	// The next mutation causes a double charge only if a second safeguard is off too: payonce also looks for lost
 	// payments in Stripe's list of PaymentIntents.
@@ -116,18 +123,55 @@ func TestBrokenRulesOfMessagesAreFound(t *testing.T) {
 	} {
 		l.requireFound(t, m, func(s setup) bool { return s.obeys })
 	}
+	restore := l.mutate(t, "update_excess_case", "BEGIN", "BEGIN RETURN;") // This second safeguard would open one too.
 	l.requireFound(t, mutation{
-		"a refund beside a transfer opens a case", "may_repeat_repayment", "RETURN FOUND", "RETURN false", "double_refund/transfer", 153,
+		"a refund beside a transfer opens a case", "settle_refund", "OR v_others.has_equal", "", "double_refund/transfer", 153,
 	}, func(s setup) bool { return s.weights["transfer beside a refund"] > 0 })
+	restore()
 	l.requireFound(t, mutation{
 		"advice after a loss asks for transfers", "describe_open_case", "'after_loss', FOUND", "'after_loss', false", "harmful_advice/lost_transfer", 203,
 	}, func(s setup) bool { return s.transfersFreely && s.losses > 0 })
 	l.requireFound(t, mutation{
 		"a server witnesses an operator's commit", "check_witness", "max(s.beat_at) > since", "true", "loss_undetected/transfer", 70000792,
 	}, func(s setup) bool { return s.transfersFreely && s.losses > 0 })
-	l.requireFound(t, mutation{
-		"a failure is final only if no retry is lost", "may_have_lost_retry", "BEGIN", "BEGIN RETURN false;", "double_refund/stripe", 68287342,
-	}, func(s setup) bool { return s.losses > 0 })
+}
+
+// The database loses the retry of a failed refund. A shop that then read the failure would refund under a new ID.
+func TestBrokenRuleOfLostRetriesIsFound(t *testing.T) {
+	l := newLab(t)
+	run := func() result {
+		s := newSetup(1)
+		s.providers, s.neighbor, s.listed, s.losses, s.plans = []string{stripe}, false, nil, 1, []orderPlan{{}}
+		w := l.newWorld(1, s)
+		defer w.close()
+		o := w.orders[0]
+		w.chargeBy(o, listMethods(stripe, methods)[0])
+		w.wait(time.Second)
+		body := map[string]any{"order_id": o.id, "amount": 300, "refund_id": "r1"}
+		i := &intent{name: opRefund, op: opRefund, order: o, amount: 300, body: body}
+		w.begin(i)
+		require.True(t, w.endRefund(o.view.payment, false))
+		w.wait(time.Second)
+		w.backUp()
+		w.retry(i, false)
+		w.wait(time.Second)
+		require.Equal(t, 1, i.moved)
+		w.perform("lose commits")
+		w.checkIn(o.shop.installation)
+		w.advance(11 * time.Second)
+		w.checkIn(o.shop.installation)
+		w.retry(i, true)
+		for tries := 0; tries < 5 && i.last.wantsSameKey(); tries++ {
+			w.wait(15 * time.Minute)
+			w.retry(i, false)
+		}
+		return w.result
+	}
+	got := run()
+	require.Empty(t, got.violations, strings.Join(got.timeline, "\n"))
+	defer l.mutate(t, "may_have_lost_retry", "BEGIN", "BEGIN RETURN false;")()
+	got = run()
+	require.Contains(t, got.violations, "double_refund/stripe/after_loss", strings.Join(got.timeline, "\n"))
 }
 
 // mutation is a deliberate bug, made by replacing part of an installed SQL function. The search for a history that
@@ -139,14 +183,19 @@ type mutation struct {
 
 func (l *lab) requireFound(t *testing.T, m mutation, relevant func(setup) bool) {
 	t.Helper()
+	l.requireFoundIn(t, newHistory, m, relevant)
+}
+
+func (l *lab) requireFoundIn(t *testing.T, create func(uint64) history, m mutation, relevant func(setup) bool) {
+	t.Helper()
 	t.Run(m.rule, func(t *testing.T) {
 		restore := l.mutate(t, m.function, m.original, m.broken)
 		defer restore()
-		seed, signature := l.search(regexp.MustCompile("^"+m.violation), relevant, m.seed, newHistory)
+		seed, signature := l.search(regexp.MustCompile("^"+m.violation), relevant, m.seed, create)
 		require.NotZero(t, seed, "no history has the violation %s", m.violation)
 		t.Logf("seed %d: %s", seed, signature)
 		restore()
-		require.Empty(t, l.run(newHistory(seed)).violations, "the mutation is not the cause")
+		require.Empty(t, l.run(create(seed)).violations, "the mutation is not the cause")
 	})
 }
 
@@ -162,7 +211,7 @@ func TestBrokenRulesOfProgressAreFound(t *testing.T) {
 			"double_debit/bank_debit", "element|card$", "rate_limit",
 		},
 		{
-			"every final outcome reaches somebody", "settle_refund", "v_current.status = 'failed' AND v_unseen", "false",
+			"every final outcome reaches somebody", "settle_refund", "<> 'unsent' OR v_unseen", "<> 'unsent'",
 			"refund_lost/stripe", "card$", "error_before",
 		},
 		{

@@ -48,6 +48,9 @@ func (w *world) readTask(s *shop, reported *reportedCase) (task, bool) {
 	amount, _ := k.Detail["amount"].(float64)
 	tradeNo, _ := k.Detail["trade_no"].(string)
 	k.amount, k.trade = int64(amount), w.findTrade(tradeNo)
+	if k.State != nil && k.State.Follows == casetext.Debt {
+		k.amount = k.State.Owed
+	}
 	if o := w.findOrder(s, k.OrderID); o != nil {
 		if id := w.get(s, "orders", k.OrderID).PaidChargeID; id != "" && !w.lostAt.IsZero() {
 			w.checkPayment(o, id) // after a loss, another payment may pay the order
@@ -126,6 +129,10 @@ func (w *world) closeCase(k task) {
 	defer w.checkInMeanwhile(k.shop.installation)()
 	_, err := k.desk().ResolveCase(w.t.Context(), k.ID, "operator", "as advised")
 	require.NoError(w.t, err)
+	if k.State != nil && k.State.AtStake > 0 {
+		k.trade.writtenOff[k.ID] = k.State.AtStake
+		k.trade.doubtful += k.State.AtStake - k.State.Owed
+	}
 }
 
 // refundAgain repays the buyer after a failed refund, through the API or by bank transfer.
@@ -144,7 +151,6 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	if startOver := chance(r, 0.3); w.backOffice && (w.losses == 0 || w.transfersFreely) && (chance(r, 0.5) || k.isFinal) {
 		w.transfer(t, k.amount, i)
 	} else if !k.isFinal && i != nil && !i.handedOver && w.readsFailed(i) {
-		w.closeCase(k)
 		w.retry(i, startOver)
 	}
 }

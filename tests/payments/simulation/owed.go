@@ -3,44 +3,12 @@
 package simulation
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/pspsim"
 )
-
-// owedTheme is fulfilmentTheme with providers that decline every refund until the faults stop.
-const owedTheme theme = "rejected-refunds"
-
-func newOwedHistory(seed uint64) history {
-	h := newFulfilmentHistory(seed)
-	h.theme = owedTheme
-	return h
-}
-
-// withRejectedRefunds changes a setup so that many payments must go back, and cannot. Alipay and 2C2P are favored,
-// because their buyers can still pay after a switch or a refusal.
-func (s setup) withRejectedRefunds(seed uint64) setup {
-	s = s.withFulfilment(seed)
-	r := newRandom(seed, "rejected refunds")
-	s.providers = slices.Compact([]string{pick(r, alipay, twoctwop), pick(r, alipay, wechat, stripe, twoctwop)})
-	s.methods, s.refundDeclines, s.autoRefund = nil, map[string]string{}, chance(r, 0.9)
-	for _, provider := range s.providers {
-		s.methods = append(s.methods, listMethods(provider, methods)[0], pick(r, listMethods(provider, methods)...))
-		lowBalance := lowBalanceDeclines[provider]
-		s.refundDeclines[provider] = pick(r, lowBalance, lowBalance, pick(r, finalDeclines[provider]...))
-	}
-	s.plans = s.plans[:2]
-	maps.Copy(s.weights, map[string]int{"charge": 24, "pay": 16, "wait": 8, staffRefuse: pick(r, 1, 6)})
-	return s
-}
-
-var lowBalanceDeclines = map[string]string{
-	alipay: "ACQ.SELLER_BALANCE_NOT_ENOUGH", wechat: "NOT_ENOUGH", stripe: "balance_insufficient", twoctwop: "46",
-}
 
 // finalDeclines are the codes with which a provider says that it can never make a refund, and that the buyer has not
 // got the money in another way.
@@ -56,16 +24,6 @@ func (w *world) listFinalDeclines() (codes []string) {
 		codes = append(codes, finalDeclines[provider]...)
 	}
 	return codes
-}
-
-// rejectRefunds makes the providers decline the refunds of this step that no other fault hits.
-func (w *world) rejectRefunds() {
-	for _, provider := range w.providers {
-		if code := w.refundDeclines[provider]; code != "" {
-			fault := pspsim.Fault{Provider: provider, Op: opRefund, Fault: "decline", Code: code, Times: 1000}
-			require.NoError(w.t, w.psp.Arm(fault))
-		}
-	}
 }
 
 // rejectedRefundsSQL finds the payments that must go back, whose refund was rejected, and whose order has no case that
@@ -106,7 +64,7 @@ func (w *world) checkOwed() {
 // checkFinalDeclines requires that a refused order's refund is not tried again after a final decline (invariant 11).
 func (w *world) checkFinalDeclines(o *order) {
 	const sql = `
-		SELECT count(*) FROM payments.refusals AS r JOIN payments.journal AS j USING (order_id)
+		SELECT count(*) FROM payments.returns AS r JOIN payments.journal AS j USING (order_id)
 		 WHERE r.order_id = $1 AND j.event = 'refund_failed' AND j.detail ->> 'refund_id' = r.refund_id
 		   AND j.detail ->> 'failure_code' = ANY ($2)`
 	if declines := queryAll[int](o.shop.installation.db, sql, o.id, w.listFinalDeclines())[0]; declines > 1 {

@@ -3,8 +3,6 @@
 package simulation
 
 import (
-	"slices"
-
 	"github.com/payonce/payonce/internal/rig/ledger"
 )
 
@@ -44,7 +42,6 @@ func (w *world) checkStatuses(in *installation) []reportedStatus {
 // checkFinalStatuses compares each payment_status with the ledger. It runs only at the end, because payonce learns of
 // a payment or a failed refund later than the ledger does.
 func (w *world) checkFinalStatuses(in *installation) {
-	cases := listCases(in)
 	for _, got := range w.checkStatuses(in) {
 		w.count("payment_status", got.Status)
 		o := w.findOrder(in.shopOfCase(ledger.Case{Merchant: got.Merchant}), got.OrderID)
@@ -53,13 +50,7 @@ func (w *world) checkFinalStatuses(in *installation) {
 		}
 		var kept int64
 		for _, t := range o.payments() {
-			// If payonce cannot tell whose payment it is, its case names another order or merchant, or none.
-			if !slices.ContainsFunc(cases, func(c ledger.Case) bool {
-				isElsewhere := c.OrderID != o.id || c.Merchant != got.Merchant
-				return c.ResolvedAt == nil && c.Detail.TradeNo == t.TradeNo && isElsewhere
-			}) {
-				kept += t.Kept() - t.transferred
-			}
+			kept += t.Paid - t.sumRefunded() - t.Disputed - t.transferred
 		}
 		isFalse := map[string]bool{
 			"refunded": kept > 0 || len(o.payments()) == 0, "closed": kept > 0, "unpaid": kept > 0,

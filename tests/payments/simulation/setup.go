@@ -98,8 +98,11 @@ type setup struct {
 	// ships is set by withFulfilment. goods is how many more orders the shop can then ship.
 	ships bool
 	goods int
-	// refundDeclines is set by withRejectedRefunds. It has the code with which each provider declines refunds.
+	// refundDeclines is set by withReturns. It has the code with which each provider declines while rejectsRefunds.
 	refundDeclines map[string]string
+	rejectsRefunds bool
+	// holdsRefunds makes every WeChat Pay refund pending at first.
+	holdsRefunds bool
 	// singleRefund lets a shop refund an order only once, so that a case's advice can only be about that refund.
 	singleRefund bool
 	// If neighbor is set, a second payonce installation, with its own database, uses the same provider accounts and

@@ -248,7 +248,7 @@ func (w *world) checkShop(o *order, recorded response) {
 	}
 }
 
-func sum(amounts map[string]int64) (total int64) {
+func sum[K comparable](amounts map[K]int64) (total int64) {
 	for _, amount := range amounts {
 		total += amount
 	}

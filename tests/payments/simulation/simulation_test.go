@@ -23,7 +23,7 @@ var (
 	shrinks   = flag.Uint("shrinks", 3, "number of different violations to shrink")
 	timelines = flag.Bool("timelines", false, "print the timeline of every history")
 	losses    = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
-	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits, failovers, outages, renewals or transfers; fulfilment and rejected-refunds apply to every seed")
+	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits, failovers, outages, renewals or transfers; fulfilment and returns apply to every seed")
 	only      = flag.String("only", "", "print only the timelines of violations that match this expression")
 )
 
@@ -38,11 +38,11 @@ func TestHistories(t *testing.T) {
 	require.Positive(t, *firstSeed)
 	wanted, found, l := compileFlag(t, *only), newFindings(), newLab(t)
 	for seed := *firstSeed; seed < *firstSeed+*histories; seed++ {
-		h := newHistory(seed)
+		h := newAnyHistory(seed)
 		if theme(*themes) == fulfilmentTheme {
 			h = newFulfilmentHistory(seed)
-		} else if theme(*themes) == owedTheme {
-			h = newOwedHistory(seed)
+		} else if theme(*themes) == returnsTheme {
+			h = newReturnsHistory(seed)
 		}
 		if *losses && h.setup().losses == 0 || *themes != "" && h.theme != theme(*themes) {
 			continue
@@ -88,6 +88,18 @@ func TestRegressionSeedsOfAdvice(t *testing.T) {
 	}
 }
 
+// In these histories, a lost dispute is won after all, and only a statement shows that.
+func TestRegressionSeedsOfDisputes(t *testing.T) {
+	l := newLab(t)
+	for _, seed := range []uint64{101000917, 101001426} {
+		h := newHistory(seed)
+		got := l.run(h)
+		for signature := range got.violations {
+			report(t, l, h, got, signature)
+		}
+	}
+}
+
 // These seeds once found a bug. A change to how histories are generated also changes what these seeds test.
 func TestRegressionSeeds(t *testing.T) {
 	l := newLab(t)
@@ -116,7 +128,7 @@ func report(t *testing.T, l *lab, h history, got result, signature string) {
 		got = l.run(h)
 	}
 	only := signature
-	if h.theme == fulfilmentTheme || h.theme == owedTheme {
+	if h.theme == fulfilmentTheme || h.theme == returnsTheme {
 		only += " -theme " + string(h.theme)
 	}
 	t.Errorf("%s, seed %d, %d steps\n%s\nrepeat: make simulate SIMULATE='-seed %d -histories 1 -only %s'",

@@ -68,11 +68,13 @@ func (w *world) transferAs(reference string, t *trade, amount int64, i *intent) 
 		w.backUp()
 	}
 	made := &bankTransfer{trade: t, Repayment: operator.Repayment{Reference: reference, Amount: amount, Actor: "operator", Reason: "card closed"}}
-	result := w.recordTransfer(made)
-	if !result.IsRecorded() || !w.recordTransfer(made).IsRecorded() {
-		w.notef("no transfer: %s", result.Outcome)
+	if w.findChargeID(t) == "" {
+		w.notef("no transfer: the order's page does not show %s", t.name)
 		return
 	}
+	w.payDebtFirst(t, amount)
+	result := w.recordTransfer(made)
+	w.recordTransfer(made)
 	w.notef("LEDGER: bank transfer %d for %s", amount, t.name)
 	w.transfers = append(w.transfers, made)
 	if t.Bounced && !w.isReported(t) && slices.Contains(t.repayments, amount) {
@@ -89,8 +91,12 @@ func (w *world) transferAs(reference string, t *trade, amount int64, i *intent) 
 	w.recordTransitions(t.order.shop.installation)
 }
 
+// recordTransfer requires payonce to take the record of a transfer, if it knows the payment (invariant 13).
 func (w *world) recordTransfer(made *bankTransfer) operator.RepaymentResult {
 	o := made.trade.order
+	if made.ChargeID = w.findChargeID(made.trade); made.ChargeID == "" {
+		return operator.RepaymentResult{Outcome: "the payment is lost too"}
+	}
 	db := o.shop.installation.db
 	db.syncClock()
 	defer w.checkInMeanwhile(o.shop.installation)()
@@ -100,6 +106,8 @@ func (w *world) recordTransfer(made *bankTransfer) operator.RepaymentResult {
 	if result.IsRecorded() {
 		made.recordedAt = clock.Now()
 		o.touch()
+	} else {
+		w.violatef("account/fact_refused", "the record of %s got %s", made.Reference, result.Outcome)
 	}
 	return result
 }

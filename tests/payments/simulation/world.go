@@ -76,6 +76,8 @@ type world struct {
 	failover           failover
 	trouble            trouble
 	cause              cause
+	// hasStatements means that payonce has read the statements of all that happened.
+	hasStatements bool
 	// calling is the path of the provider call in progress.
 	calling string
 	// aborted means that the history has ended early: the violation named in stopAt occurred, or payonce called a
@@ -131,6 +133,7 @@ func (l *lab) newWorld(seed uint64, s setup) *world {
 	w.psp = pspsim.New(options)
 	w.psp.SetWalletRules(w.walletRules)
 	w.psp.SetCardRules(w.cardRules)
+	w.psp.HoldWeChatRefunds(w.holdsRefunds)
 	w.psp.SetListLag(stripe, w.listLag)
 	w.psp.SetListLag(alipay, w.listLag)
 	w.pspHandler = w.psp.Handler()

@@ -1,0 +1,144 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"slices"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/casetext"
+	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/rig/ledger"
+)
+
+// checkAccounts compares what payonce shows of each payment with the ledger and the actors' decisions (invariant 13).
+// Lost commits can lose a promise, a transfer's record and a write-off, so it leaves out the orders that had any.
+func (w *world) checkAccounts() {
+	if !w.ships || w.aborted {
+		return
+	}
+	for _, o := range w.orders {
+		paid := o.payments()
+		isEventful := len(paid) > 1 || !o.refusedAt.IsZero() || slices.ContainsFunc(paid, func(t *trade) bool {
+			return t.most > 0 || len(t.Entries) > 1 || o.view.payment != t
+		})
+		if len(paid) == 0 || !isEventful || w.hasLostCommits(o) {
+			continue
+		}
+		page, debts := w.readPage(o), w.listDebts(o)
+		for _, t := range paid {
+			if shown := page.FindAccount(w.findChargeID(t)); shown.ChargeID != "" {
+				w.checkDelivery(t, shown, page)
+				w.checkDebt(t, shown, debts[shown.ChargeID])
+				w.checkAdvisedAmount(t, shown)
+				w.checkExcess(t, shown)
+			}
+		}
+	}
+}
+
+// listDebts returns an order's rows of the owed list, by the ID of the charge.
+func (w *world) listDebts(o *order) map[string]operator.OrderLine {
+	query := operator.Query{State: operator.StateOwed, Merchant: o.shop.name, Limit: 100}
+	owed, err := o.shop.installation.db.desk.Orders(w.t.Context(), query)
+	require.NoError(w.t, err)
+	debts := map[string]operator.OrderLine{}
+	for _, row := range owed.Rows {
+		debts[row.ChargeID] = row
+	}
+	return debts
+}
+
+// checkDelivery requires that an order is not deliverable once payonce has learnt that its money is gone, or while all
+// of it is promised back.
+func (w *world) checkDelivery(t *trade, shown operator.Account, page operator.Order) {
+	if !page.Deliverable || *page.PaidChargeID != shown.ChargeID {
+		return
+	}
+	least, _ := w.findPromise(t)
+	isGone := w.sumReturned(t) >= t.Paid || t.Disputed > 0 && !t.disputeLost
+	switch {
+	case isGone && (t.isShown || w.isInformed(t, shown)):
+		w.violatef("account/gone_but_deliverable", "%s is deliverable, but %d of %s has gone back, with %d disputed",
+			t.order, w.sumReturned(t), t.name, t.Disputed)
+	case least >= t.Paid && t.unannounced == 0:
+		w.violatef("account/promised_but_deliverable", "%s is deliverable, but all of %s is promised", t.order, t.name)
+	}
+}
+
+// checkDebt requires that each debt is being refunded, or is listed with its true amount and provider.
+func (w *world) checkDebt(t *trade, shown operator.Account, listed operator.OrderLine) {
+	least, most := w.findDebt(t)
+	// Without a webhook, payonce cannot know that money has come back.
+	mayOvercount := !w.isAnnounced(t.order) &&
+		slices.ContainsFunc(t.order.payments(), func(p *trade) bool { return p.Bounced || p.EverDisputed })
+	sending := shown.Underway - shown.Awaited - t.sumPending()
+	if least > 0 {
+		w.count("debt checked, hold:", shown.Hold)
+	}
+	switch {
+	case shown.Hold != "":
+		if least > max(sending, 0) && !mayOvercount && !(ledger.Order{Cases: w.listCasesOf(t.order)}).HasOpenCase(
+			"order_held", "refunded_at_provider", "unverified_payment", "second_payment", "paid_after_close", "refund_failed") {
+			w.violatef("account/debt_forgotten", "%d of %s is owed under a hold without a case", least, t.name)
+		}
+	case listed.Owed+max(sending, 0) < least && !mayOvercount:
+		w.violatef("account/debt_forgotten", "%d of %s is owed, and %d is listed", least, t.name, listed.Owed)
+	case listed.Owed > most && (w.isInformed(t, shown) || t.isShown):
+		w.violatef("account/false_debt", "%d of %s is owed, and %d is listed", most, t.name, listed.Owed)
+	case listed.Owed > 0 && *listed.Provider != t.Provider:
+		w.violatef("account/false_provider", "the debt of %s is listed under %s", t.name, *listed.Provider)
+	}
+}
+
+// repayingActions are the actions that tell staff to give the buyer the amount that the case shows.
+var repayingActions = []casetext.Action{
+	casetext.RefundAgain, casetext.RepayOutside, casetext.RefundExtra, casetext.RefundAtProvider,
+}
+
+// checkAdvisedAmount requires that no case advises to return more than is owed.
+func (w *world) checkAdvisedAmount(t *trade, shown operator.Account) {
+	_, most := w.findDebt(t)
+	for _, c := range w.listAccountCases(t.order) {
+		action := c.Describe(i18n.Locale{}).Action
+		if c.State.ChargeID == shown.ChargeID && slices.Contains(repayingActions, action) && c.State.Owed > most &&
+			(t.isShown || w.isInformed(t, shown)) {
+			w.violatef("account/harmful_advice", "case %s says %s for %d, but %d of %s is owed",
+				c.Kind, action, c.State.Owed, most, t.name)
+		}
+	}
+}
+
+// checkExcess requires a case if the buyer has got more than was promised.
+func (w *world) checkExcess(t *trade, shown operator.Account) {
+	_, most := w.findPromise(t)
+	received := t.sumReceived()
+	if shown.Hold != "" { // A write-off under a hold may stand for a refund that is in the ledger.
+		received -= sum(t.unrecorded)
+	}
+	if received <= most || !w.isInformed(t, shown) {
+		return
+	}
+	w.count("excess checked")
+	if !(ledger.Order{Cases: w.listCasesOf(t.order)}).HasOpenCase("refunded_twice", "unknown_refund") {
+		w.violatef("account/excess_unreported", "the buyer has %d of %s, and %d was promised", received, t.name, most)
+	}
+}
+
+// checkSent runs when a provider accepts a refund from payonce. All that payonce knows to have gone back must then be
+// within the promise, counting the transfers that were only written off.
+func (w *world) checkSent(t *trade) {
+	if !w.ships || w.hasLostCommits(t.order) {
+		return
+	}
+	_, most := w.findPromise(t)
+	known := t.sumReceived() + t.sumPending()
+	if !t.wasAnnounced {
+		known -= t.unannounced
+	}
+	if known > most {
+		w.violatef("account/sent_too_much", "%d of %s has gone back, and %d was promised", known, t.name, most)
+	}
+}
