@@ -27,21 +27,22 @@ func TestFormsWarnWhileAnExtraPaymentAwaitsItsRefund(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	ann := h.ann()
-	h.payTwice(ann)
-	require.NoError(t, h.simulator.Arm(pspsim.Fault{Provider: "2c2p", Op: "refund", Fault: "decline", Code: "46"}))
+	h.payAgainWith(ann, "wechat")
+	lowBalance := pspsim.Fault{Provider: "wechat", Op: "refund", Fault: "decline", Code: "NOT_ENOUGH"}
+	require.NoError(t, h.simulator.Arm(lowBalance))
 	ann.submit(ann.get("/console"+h.extraRefundPath()), "/console/refund-extra", nil)
 
 	const warning = "Do not use this form for the extra payment of ¥10.50"
 	order := ann.get("/console/order?id=order-1")
-	require.Regexp(t, `(?s)2C2P has not accepted the refund of ¥10\.50 yet.*Do not repay the buyer.*`+
+	require.Regexp(t, `(?s)WeChat Pay has not accepted the refund of ¥10\.50 yet.*Do not repay the buyer.*`+
 		warning, order.text())
 	require.NotContains(t, order.text(), "Nobody knows")
 	require.Contains(t, ann.fill(order, "1").text(), warning)
 	repayment := url.Values{"amount": {"10.50"}, "reference": {"T1"}, "reason": {"paid twice"}}
 	confirmation := ann.submit(order, "/console/repayment", repayment)
 	require.Equal(t, "Record a repayment of ¥10.50?", confirmation.title())
-	require.Regexp(t, `(?s)¥10\.50 of this order is still being refunded.*Extra payment with 2C2P`, confirmation.text())
-	require.Regexp(t, `(?s)its buyer is owed.*order-1.*2C2P`, ann.get("/console/orders?state=owed").text())
+	require.Regexp(t, `(?s)¥10\.50 of this order is still being refunded.*Extra payment with WeChat`, confirmation.text())
+	require.Regexp(t, `(?s)its buyer is owed.*order-1.*WeChat Pay`, ann.get("/console/orders?state=owed").text())
 	require.NotContains(t, ann.get("/console/orders").text(), "its buyer is owed")
 	require.Contains(t, ann.get("/console/order?id=order-1&lang=zh").text(), "请勿用此表单处理多付的 ¥10.50")
 }
@@ -86,7 +87,7 @@ func TestRejectedRefundIsOwedUntilStaffDecide(t *testing.T) {
 	require.Regexp(t, `(?s)The buyer is owed ¥3\.00.*Deliver….*Refund.*Record a transfer….*Write off…`, order.text())
 	require.NotRegexp(t, `Nothing has to be done|It is done`, order.text())
 	require.Regexp(t, `(?s)order-1.*¥3\.00`, ann.get("/console/orders?state=owed").text())
-	require.Contains(t, ann.get("/console/order?id=order-1&lang=zh").text(), "应退给买家¥3.00")
+	require.Contains(t, ann.get("/console/order?id=order-1&lang=zh").text(), "应退给买家 ¥3.00")
 
 	reason := url.Values{"reason": {"store credit"}}
 	order = ann.submit(ann.get("/console/order?id=order-1&lang=en"), "/console/case", reason)
