@@ -81,7 +81,8 @@ func TestWhatALineMeans(t *testing.T) {
 		{"failed refund that we missed", "", []string{refunded, returned}, "ok awaited", "refund_failed"},
 		{
 			"refunds known only by their total", "idempotency_key = '', origin = 'external', trade_no = NULL WHERE kind = 'refund'",
-			[]string{"-10.00,refund,pi_1,re_7", "-20.00,refund,pi_1,re_8", "-5.00,refund,pi_1,re_9"}, "ok ok unknown_refund", "unknown_refund",
+			[]string{"-10.00,refund,pi_1,re_7", "-20.00,refund,pi_1,re_8", "-5.00,refund,pi_1,re_9"}, "ok ok unknown_refund",
+			"unknown_refund refunded_twice", // With the lost dispute, 105.00 has gone back.
 		},
 		{"such a refund failed", "", []string{refunded, returned}, "ok awaited", "refund_failed"},
 		{"and only a part was refunded again", "", []string{refunded, returned, "-5.00,refund,pi_1,re_9"}, "ok awaited ok", "refund_failed"},
@@ -94,7 +95,8 @@ func TestWhatALineMeans(t *testing.T) {
 		imported := s.Import([]byte(stripeReport(test.rows...)), noDay)
 		require.Equal(t, strings.Fields(test.want), s.Query(`
 SELECT coalesce(difference, CASE WHEN known IS NULL THEN 'foreign' ELSE 'ok' END) FROM payments.statement_lines WHERE in_force ORDER BY at`), test.name)
-		require.Len(t, s.Query("SELECT kind FROM payments.movements WHERE due_at IS NOT NULL"), strings.Count(test.want, "awaited"), test.name)
+		queries := strings.Count(test.want, "awaited") + strings.Count(test.want, "disputed")
+		require.Len(t, s.Query("SELECT kind FROM payments.movements WHERE due_at IS NOT NULL"), queries, test.name)
 		s.Exec("UPDATE payments.statement_lines SET queried_at = queried_at - interval '1 hour'")
 		require.NoError(t, s.Books.Review(t.Context()))
 		require.Equal(t, strings.Fields(test.cases), s.Query("SELECT kind FROM payments.cases WHERE resolved_at IS NULL"), test.name)

@@ -17,7 +17,7 @@ DECLARE
     c_holding    CONSTANT text[] := payments.list_case_kinds(p_trait => 'holds_delivery');
     v_account    payments.payment_account := payments.sum_returns(p_charge => p_charge);
     v_is_own     boolean := p_charge.movement_id = p_order.paid_charge_id IS TRUE;
-    v_is_blocked boolean := v_account.lost + v_account.contested > 0;
+    v_waiting    bigint := v_account.stranded;
     v_stored     payments.returns;
     v_charge     payments.movements;
     v_extra      payments.payment_account;
@@ -54,9 +54,12 @@ BEGIN
     END LOOP;
 
     v_account.returned := v_account.refunded + v_account.lost + v_overflow;
+    -- An undelivered refund waits for staff, so it counts only until they repay the buyer or write it off.
+    v_account.stranded := least(
+        v_waiting, greatest(v_account.promised - v_account.refunded - v_account.written_off, 0));
     v_account.remainder := greatest(
         v_account.paid - v_account.returned - v_account.underway - v_account.stranded - v_account.contested, 0);
-    v_account.refundable := CASE WHEN v_is_blocked OR v_account.contested > 0 THEN 0::bigint ELSE greatest(
+    v_account.refundable := CASE WHEN v_account.lost + v_account.contested > 0 THEN 0::bigint ELSE greatest(
         least(v_account.remainder - v_account.written_off, v_account.paid - v_account.at_provider), 0) END;
     v_account.hold := v_stored.hold;
     -- Less than a tenth after a lost dispute is often only the bank's adjustment for an exchange rate.
@@ -92,7 +95,7 @@ BEGIN
         WHEN v_account.hold = 'unverified_payment' OR v_is_own AND v_account.hold = 'refunded_at_provider'
             THEN v_account.hold
         WHEN v_is_own AND v_account.hold IS NOT NULL THEN 'order_held'
-        WHEN v_account.hold IS NULL AND v_account.stranded > 0 THEN 'refund_undelivered'
+        WHEN v_account.hold IS NULL AND v_waiting > 0 THEN 'refund_undelivered'
         WHEN v_account.hold IS NULL AND v_account.at_stake = 0 THEN NULL
         WHEN p_order.paid_charge_id IS NULL THEN 'paid_after_close'
         WHEN NOT v_is_own THEN 'second_payment'
@@ -110,7 +113,8 @@ BEGIN
         WHEN v_account.promised >= v_account.paid OR v_account.remainder <= v_account.written_off
             THEN 'refund_failed' END;
     v_account.can_deliver := v_is_own AND p_order.refused_at IS NULL AND v_holding IS NULL AND v_account.contested = 0
-        AND v_account.remainder > 0 AND (v_account.reason IS NOT NULL OR v_account.owed > v_account.stranded);
+        AND v_account.returned + v_account.underway + v_waiting < v_account.paid
+        AND (v_account.reason IS NOT NULL OR v_account.owed > v_account.stranded);
     v_account.status := CASE
         WHEN v_account.reason IS NULL THEN 'paid'
         WHEN v_account.returned >= v_account.paid THEN 'refunded'

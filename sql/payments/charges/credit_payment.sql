@@ -93,7 +93,7 @@ BEGIN
         PERFORM payments.open_account(
             p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id, p_hold => 'refunded_at_provider');
         PERFORM payments.settle_payments(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
-    ELSE
+    ELSIF p_evidence.refunded_total >= p_charge.amount THEN
         -- The caller records the full refund next. The order must not be deliverable even if that fails to match.
         PERFORM payments.open_account(p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id);
         UPDATE payments.returns AS r

@@ -20,6 +20,8 @@ DECLARE
     v_order    payments.orders;
     v_stored   payments.returns;
     v_others   record;
+    v_total    bigint;
+    v_current  text;
     v_status   text;
     -- Only a client whose first request is still running is sure to see this result in an HTTP response. Any other
     -- has been told that the refund is accepted or in doubt, and may have stopped retrying.
@@ -42,17 +44,19 @@ BEGIN
                AS r (id, has_arrived)
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.of_id = p_refund.of_id
        AND (m.kind = 'refund') IS TRUE;
-    v_status := CASE WHEN v_others.total = 0 THEN 'paid' WHEN v_others.total < v_order.amount THEN 'partially_refunded'
+    v_total := v_others.total;
+    v_current := v_others.current_id;
+    v_status := CASE WHEN v_total = 0 THEN 'paid' WHEN v_total < v_order.amount THEN 'partially_refunded'
                      ELSE 'refunded' END;
     UPDATE payments.orders AS o
-       SET refunded = v_others.total, updated_at = v_now, status = v_status,
+       SET refunded = v_total, updated_at = v_now, status = v_status,
            lane = regexp_replace(o.lane, '^[a-z_]+', v_status)
      WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id AND o.paid_charge_id = p_refund.of_id
-       AND o.refunded <> v_others.total;
+       AND o.refunded <> v_total;
     UPDATE payments.movements AS m
        SET superseded = NOT m.superseded
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id
-       AND coalesce(m.retry_of, m.movement_id) = v_id AND m.superseded = (m.movement_id = v_others.current_id);
+       AND coalesce(m.retry_of, m.movement_id) = v_id AND m.superseded = (m.movement_id = v_current);
 
     SELECT * INTO v_stored
       FROM payments.returns AS r

@@ -147,6 +147,23 @@ func TestUndeliveredRefundThatArrivesReplacesItsWriteOff(t *testing.T) {
 	p.expectAccount("refunded", nil)
 }
 
+func TestUndeliveredRefundCountsOnceAfterStaffHaveSettledIt(t *testing.T) {
+	t.Parallel()
+	for _, isRecorded := range []bool{false, true} {
+		p := newPurchase(t, wechatQR)
+		p.complete()
+		p.startHangingRefund(600)
+		p.reportRefund(`{"result": "pending", "undelivered": true}`)
+		p.expectAccount("paid", []int64{600}, "refund_undelivered")
+		if isRecorded {
+			p.recordRepayment("transfer-1", 600)
+		}
+		p.resolveCase("refund_undelivered")
+		p.expectAccount("paid", nil)
+		require.EqualValues(t, 400, p.readOrder().Refundable)
+	}
+}
+
 func TestRejectedPartialRefundIsOwed(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {

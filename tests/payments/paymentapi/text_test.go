@@ -34,7 +34,12 @@ func (f *fouls) Charge(_ context.Context, request psp.ChargeRequest) psp.ChargeR
 	return result
 }
 
-func (f *fouls) Query(context.Context, psp.Trade) psp.ChargeResult { return f.answer() }
+func (f *fouls) Query(context.Context, psp.Trade) psp.ChargeResult {
+	result := f.answer()
+	result.Paid = fen(1000)
+	return result
+}
+
 func (f *fouls) Refund(context.Context, psp.RefundRequest) psp.RefundResult {
 	return f.answer().ForRefund()
 }
