@@ -3,10 +3,18 @@
 LOCK TABLE payments.orders, payments.movements, payments.cases, payments.refusals IN ACCESS EXCLUSIVE MODE;
 SET LOCAL statement_timeout = 0;
 SET LOCAL jit = off;
+SET LOCAL enable_seqscan = off;
 ALTER TABLE payments.movements ADD COLUMN destination text, ADD COLUMN promised bigint;
 ALTER TABLE payments.cases ADD COLUMN written_off bigint;
 ALTER TYPE payments.evidence DROP ATTRIBUTE final, ADD ATTRIBUTE rejection text, ADD ATTRIBUTE to_merchant boolean;
 DROP INDEX IF EXISTS payments.movements_automatic_due;
+
+-- An earlier server does not report what a rejection means or where a refund went, so it would store wrong debts. If
+-- one still runs, these names make every call fail that claims an attempt or stores a result. It retries such an error.
+-- apply_webhook comes back with another name for p_ttl.
+ALTER TYPE payments.movement_result RENAME ATTRIBUTE charge TO payment;
+ALTER TYPE payments.task RENAME ATTRIBUTE charge TO payment;
+DROP FUNCTION IF EXISTS payments.apply_webhook(text, text, jsonb, text, interval, boolean, text);
 
 COMMENT ON COLUMN payments.movements.destination IS
 'Null: the refund goes to the buyer. waiting: the provider cannot deliver it. merchant: it went to the merchant.';
@@ -132,7 +140,8 @@ INSERT INTO payments.returns (order_id, merchant, charge_id, provider, ordered_a
 SELECT m.order_id, m.merchant, m.of_id, min(m.provider), min(o.created_at),
        least(coalesce(sum(m.amount) FILTER (WHERE m.kind = 'refund' AND m.status <> 'failed'), 0), min(o.amount))
   FROM payments.movements AS m
-  JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
+  JOIN LATERAL (SELECT * FROM payments.orders AS k
+                 WHERE k.merchant = m.merchant AND k.order_id = m.order_id OFFSET 0) AS o ON true
  WHERE m.kind <> 'charge'
  GROUP BY m.merchant, m.order_id, m.of_id;
 INSERT INTO payments.returns AS r (
@@ -140,17 +149,21 @@ INSERT INTO payments.returns AS r (
 SELECT f.order_id, f.merchant, o.paid_charge_id, f.provider, o.created_at, 'automatic', f.refund_id, f.tries,
        f.paused_until, f.due_at
   FROM payments.refusals AS f
-  JOIN payments.orders AS o ON o.merchant = f.merchant AND o.order_id = f.order_id
+  JOIN LATERAL (SELECT * FROM payments.orders AS k
+                 WHERE k.merchant = f.merchant AND k.order_id = f.order_id OFFSET 0) AS o ON true
  WHERE o.paid_charge_id IS NOT NULL
 ON CONFLICT (order_id, merchant, charge_id) DO UPDATE
    SET refusal = excluded.refusal, refund_id = excluded.refund_id, tries = excluded.tries,
        paused_until = excluded.paused_until, due_at = excluded.due_at;
 
--- Staff were told to resolve a case after a bank transfer, so what they have closed is written off.
+-- Staff were told to resolve a case after a bank transfer, so what they have closed is written off. If the provider has
+-- confirmed a statement's failure since, that refund has another case, which decides below.
 UPDATE payments.cases AS c
    SET written_off = (c.detail ->> 'amount')::bigint
  WHERE c.kind = 'refund_failed' AND c.resolved_by IS NOT NULL AND c.detail ? 'day'
-   AND (c.detail ->> 'amount')::bigint > 0;
+   AND (c.detail ->> 'amount')::bigint > 0
+   AND EXISTS (SELECT FROM payments.movements AS m
+                WHERE m.merchant = c.merchant AND m.movement_id = c.charge_id AND m.status = 'succeeded' OFFSET 0);
 
 -- The other payments belong to an order with a refusal, a dispute, a refund that failed or has no result, or a case
 -- that did not close by itself. An origin is compared as text, because this transaction may have added its value.
@@ -166,6 +179,7 @@ DECLARE
     v_moves  payments.movements[];
     v_cases  payments.cases[];
     v_case   payments.cases;
+    v_other  payments.cases;
     v_keys   text[];
     v_failed record;
     v_sums   record;
@@ -243,13 +257,15 @@ BEGIN
                         ELSE c.kind = ANY (c_debts) OR c.kind = 'unverified_payment' END
              ORDER BY c.resolved_at DESC NULLS FIRST, c.kind = 'refund_undelivered' DESC, c.case_id DESC
              LIMIT 1;
-            IF v_case.kind = 'refund_undelivered' AND v_case.resolved_at IS NULL THEN
-                v_keys := ARRAY(SELECT c.event_key FROM unnest(v_cases) AS c
-                                 WHERE c.kind = v_case.kind AND c.resolved_at IS NULL);
+            -- Staff were told to take an undelivered refund back, and not to record their transfer to the buyer.
+            FOR v_other IN SELECT * FROM unnest(v_cases) AS c WHERE c.kind = 'refund_undelivered' LOOP
                 UPDATE payments.movements AS m
                    SET destination = 'waiting'
-                 WHERE m.merchant = v_charge.merchant AND m.movement_id = ANY (v_keys) AND m.status = 'pending';
-            END IF;
+                 WHERE m.merchant = v_charge.merchant AND m.movement_id = v_other.event_key;
+                UPDATE payments.cases AS c
+                   SET written_off = (c.detail ->> 'amount')::bigint
+                 WHERE c.merchant = v_charge.merchant AND c.case_id = v_other.case_id AND c.resolved_by IS NOT NULL;
+            END LOOP;
 
             IF v_charge.movement_id IS DISTINCT FROM v_order.paid_charge_id THEN
                 v_row.promised := v_charge.amount;
@@ -259,7 +275,8 @@ BEGIN
                 v_closed := CASE WHEN v_case.resolved_at IS NOT NULL THEN v_left ELSE 0 END;
             ELSE
                 -- A refund that failed or has no result is promised, less what has gone back outside payonce since.
-                -- A rejection without a case is no debt, because its order may have been shipped.
+                -- A rejection without a case is no debt, because its order may have been shipped. Neither is a failure
+                -- after which staff have chosen to deliver.
                 FOR v_failed IN
                     SELECT m.amount, m.status, m.origin::text = 'manual' AND m.retry_of IS NULL AS is_record, f.id,
                            (SELECT min(CASE WHEN a.origin::text = 'manual' THEN a.updated_at ELSE a.created_at END)
@@ -276,7 +293,10 @@ BEGIN
                 LOOP
                     IF v_failed.status = 'failed' AND (v_failed.case_id IS NULL
                         OR v_failed.resolved_by IS NULL AND v_failed.resolved_at IS NOT NULL
-                           AND v_failed.repaid_by IS DISTINCT FROM 'dispute')
+                           AND v_failed.repaid_by IS DISTINCT FROM 'dispute'
+                        OR EXISTS (SELECT FROM unnest(v_cases) AS c
+                                    WHERE c.detail @> '{"ended": "delivered", "cause": "refund_failed"}'
+                                      AND c.resolved_at > v_failed.resolved_at))
                     THEN
                         v_row.unpromised := v_row.unpromised || v_failed.id;
                         CONTINUE;
@@ -318,7 +338,8 @@ BEGIN
                                   AND (m.status <> 'failed' OR m.updated_at > c.opened_at)))) IS TRUE
                   INTO v_stops
                   FROM unnest(v_cases) AS c WHERE c.kind = 'refund_failed';
-                v_row.released := NOT v_stops AND v_row.promised >= v_charge.amount AND v_row.promised > v_sums.live
+                v_row.released := NOT v_stops AND v_row.promised >= v_charge.amount
+                    AND v_sums.live + v_sums.unrecorded + v_sums.lost < v_charge.amount
                     OR EXISTS (SELECT FROM unnest(v_cases) AS c
                                 WHERE c.detail ->> 'ended' = 'delivered'
                                   AND (c.detail ->> 'amount')::bigint * 10 < v_charge.amount);
@@ -365,20 +386,20 @@ BEGIN
                         v_closed := least(v_left, (v_case.detail ->> 'amount')::bigint);
                     END IF;
                 END IF;
+            END IF;
 
-                -- The money is gone if the provider has rejected a refund as already made, or if the only payment had
-                -- the wrong amount and has gone back.
-                IF v_row.hold IS NULL AND v_left > v_closed AND (
-                    EXISTS (SELECT FROM unnest(v_moves) AS m
-                             WHERE m.of_id = v_charge.movement_id AND m.status = 'failed' AND NOT m.superseded
-                               AND (m.provider, m.failure_code) IN (('alipay', 'ACQ.TRADE_HAS_CLOSE'), ('2c2p', '49'),
-                                                                    ('stripe', 'charge_already_refunded')))
-                    OR EXISTS (SELECT FROM unnest(v_cases) AS c
-                                WHERE c.kind = 'amount_mismatch' AND c.detail ->> 'trade_no' = v_charge.trade_no
-                                  AND (c.detail ->> 'amount')::bigint <= v_sums.live + v_sums.lost))
-                THEN
-                    v_row.hold := 'refunded_at_provider';
-                END IF;
+            -- The money is gone if the provider has rejected a refund as already made, or if the only payment had
+            -- the wrong amount and has gone back.
+            IF v_row.hold IS NULL AND v_left > v_closed AND (
+                EXISTS (SELECT FROM unnest(v_moves) AS m
+                         WHERE m.of_id = v_charge.movement_id AND m.status = 'failed' AND NOT m.superseded
+                           AND (m.provider, m.failure_code) IN (('alipay', 'ACQ.TRADE_HAS_CLOSE'), ('2c2p', '49'),
+                                                                ('stripe', 'charge_already_refunded')))
+                OR EXISTS (SELECT FROM unnest(v_cases) AS c
+                            WHERE c.kind = 'amount_mismatch' AND c.detail ->> 'trade_no' = v_charge.trade_no
+                              AND (c.detail ->> 'amount')::bigint <= v_sums.live + v_sums.lost))
+            THEN
+                v_row.hold := 'refunded_at_provider';
             END IF;
 
             v_row.case_id := coalesce(v_row.case_id, v_case.case_id);
@@ -408,5 +429,6 @@ BEGIN
 END;
 $do$;
 
+SET LOCAL enable_seqscan TO DEFAULT;
 ALTER TABLE payments.cases DROP COLUMN stops_delivery;
 DROP TABLE payments.refusals CASCADE;

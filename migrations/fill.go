@@ -54,6 +54,21 @@ UPDATE payments.orders AS o
        expires_at = CASE WHEN o.expires_at > ` + lastExpiry + ` THEN ` + lastExpiry + ` ELSE o.expires_at END,
        due_at = CASE WHEN o.due_at > ` + lastExpiry + ` THEN ` + lastExpiry + ` ELSE o.due_at END
  WHERE o.merchant = $1::text AND o.order_id = ANY ($2::text[])`
+
+	// eraseMessages erases the providers' messages of the orders that are erased already. An order with no other
+	// personal data got no journal entry, so the cursor of the retention period counts too.
+	eraseMessages = `DO $do$
+DECLARE
+    v_erased_until timestamptz := (SELECT i.erased_until FROM payments.installation AS i);
+BEGIN
+    UPDATE payments.movements AS m
+       SET failure_message = NULL
+     WHERE m.failure_message IS NOT NULL AND (m.created_at < v_erased_until OR EXISTS (
+               SELECT FROM payments.journal AS j
+                WHERE j.merchant = m.merchant AND j.order_id = m.order_id AND j.event = 'order_erased'
+                  AND j.at >= m.created_at));
+END;
+$do$`
 )
 
 // fillOrders gives every order its lane and its value of uneventful, and brings its expiry into range. It commits in

@@ -245,7 +245,8 @@ func (m Migrator) apply(ctx context.Context, tables, functions fs.FS, revision i
 		return before, err
 	}
 	return before, m.transact(ctx, func() error {
-		return execAll(ctx, m.Conn, "UPDATE "+VersionTable+" SET is_filled = true")
+		const finish = "UPDATE " + VersionTable + " SET is_filled = true"
+		return execAll(ctx, m.Conn, "SET LOCAL statement_timeout = 0", eraseMessages, finish)
 	})
 }
 

@@ -1302,7 +1302,7 @@ CREATE TYPE payments.movement_result AS (
     -- The charge or refund; null where it is the new charge that was asked for.
     movement payments.movements,
     -- Of a refund: the charge whose money goes back.
-    charge payments.movements,
+    payment payments.movements,
     -- True: the order and the reference allow the request to be sent, or sent again.
     may_send boolean
 );
@@ -1457,5 +1457,5 @@ CREATE TYPE payments.task AS (
     -- The charge or refund.
     movement payments.movements,
     -- Of a refund: the charge whose money goes back.
-    charge payments.movements
+    payment payments.movements
 );

@@ -25,7 +25,7 @@ func newMigrate() *cobra.Command {
 		Long: `Creates or alters tables, installs the SQL functions, and grants the server its
 privileges, which a restored dump may lack. That is one transaction. It then fills
 new columns and builds missing indexes while payments continue. If it fails or is
-stopped, run it again. Stop any server that is older than the previous release
+stopped, run it again. Stop the servers and consoles of an earlier release
 first (docs/upgrading.md). Connect as the role that is to own the schemas guard
 and payments, and directly or through a session pooler.
 

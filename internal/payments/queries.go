@@ -11,7 +11,7 @@ const (
 	guardColumns = `r.outcome, r.fence, r.recovered, r.response_status, r.response_headers, r.response_body, r.retry_after_ms`
 
 	// Both columns are null for a result without a movement, which is what most charges return.
-	movementColumnList = `pg_catalog.to_json(r.movement), pg_catalog.to_json(r.charge)`
+	movementColumnList = `pg_catalog.to_json(r.movement), pg_catalog.to_json(r.payment)`
 
 	resultColumns = guardColumns + `, r.may_send, r.number, r.at, r.expires_at, ` + movementColumnList
 
@@ -168,7 +168,7 @@ type applyWebhookParams struct {
 	Event      string        `sql:"p_event,text"`
 	Evidence   string        `sql:"p_evidence,jsonb"`
 	Prefix     string        `sql:"p_prefix,text"`
-	TTL        time.Duration `sql:"p_ttl,interval"`
+	TTL        time.Duration `sql:"p_event_ttl,interval"`
 	AutoRefund bool          `sql:"p_auto_refund,boolean"`
 }
 

@@ -42,8 +42,8 @@ func startCluster(t *testing.T) *pgtest.DB {
 	return &pgtest.DB{URL: urlOf("payonce_owner"), AppURL: urlOf("payonce_server")}
 }
 
-func TestTheLastReleaseServesOnThisOneOnCitus(t *testing.T) {
-	serveWithTheLastRelease(t, startCluster(t), "--distribute")
+func TestTheLastReleasesServersWriteNothingOnCitus(t *testing.T) {
+	upgradeUnderOldServers(t, startCluster(t), "--distribute")
 }
 
 func TestRollbackOfALaterReleaseOnCitus(t *testing.T) {

@@ -17,38 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
-	"github.com/payonce/payonce/internal/testkit/servertest"
 )
-
-// The owner of the schemas is no superuser.
-func TestTheLastReleaseServesOnThisOne(t *testing.T) {
-	t.Parallel()
-	serveWithTheLastRelease(t, createOwnedDatabase(t))
-}
-
-func serveWithTheLastRelease(t *testing.T, db *pgtest.DB, firstFlags ...string) {
-	released := releasedProgram(t, lastRelease)
-	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
-	d := startDeployment(t, db, released, servertest.Build(t), "")
-	// The upgrade must fill such orders under traffic, or the lists at the end would lack them.
-	pgtest.RunScript(t, db.Conn(t),
-		"UPDATE payments.orders SET lane = '?', uneventful = NULL WHERE order_id LIKE 'round0%'")
-	d.upgrade()
-	d.restart(0, d.released, "--auto-migrate")
-	require.Contains(t, d.running[0].ReadLog(), "the database has a newer release")
-	require.Contains(t, runCommand(t, db, d.released, "migrate"), "a newer release is installed, and was kept")
-	require.Equal(t, d.newFunctions, d.readFunctions())
-	d.handOver(true)
-
-	d.restart(1, d.released)
-	output, err := d.tryPrinted("rollback")
-	require.Error(t, err)
-	require.Contains(t, output, "the newer release has migrated the tables")
-	require.Equal(t, d.newFunctions, d.readFunctions())
-	d.handOver(true)
-	d.requireSales()
-	d.upgradeAgain()
-}
 
 // createOwnedDatabase returns an empty database whose URL is that of an owner who is no superuser.
 func createOwnedDatabase(t *testing.T) *pgtest.DB {

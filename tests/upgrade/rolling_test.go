@@ -31,11 +31,11 @@ var (
 	clients = flag.Int("clients", 4, "how many clients charge in TestRollingRestart")
 )
 
-// Two servers of the released version handle charges while the current version migrates their database and replaces
-// them one by one.
+// Two servers handle charges while their database is migrated again, and while they are replaced one by one.
 func TestRollingRestart(t *testing.T) {
 	t.Parallel()
-	r := startReleased(t, lastRelease)
+	program := servertest.Build(t)
+	r := startRolling(t, pgtest.New(t), program, program, "none")
 	shopping, close := context.WithCancel(t.Context())
 	defer close()
 	var everybody sync.WaitGroup
@@ -48,10 +48,8 @@ func TestRollingRestart(t *testing.T) {
 	probe := call{Method: http.MethodPost, Path: "/v1/charges", Key: "probe", Body: describeCharge("probe")}
 	got, err := probe.send(t.Context(), r.servers[0])
 	require.NoError(t, err)
-	require.Equal(t, http.StatusCreated, got.Status, "the release keeps charging")
+	require.Equal(t, http.StatusCreated, got.Status, "the server keeps charging")
 	for i := range r.running {
-		require.NoError(t, r.running[i].Stop())
-		require.NoError(t, r.start(i, r.released), "the previous release starts on this one's database")
 		require.NoError(t, r.running[i].Stop())
 		require.NoError(t, r.start(i, r.newer))
 		time.Sleep(*rollFor / 8)
@@ -100,8 +98,8 @@ func startReleased(t *testing.T, release Release) *rolling {
 	return startRolling(t, db, released, servertest.Build(t), "")
 }
 
-// startRolling starts two servers of the program that has migrated the database. On Citus, their merchant gets the
-// prefix, unless it is empty.
+// startRolling starts two servers of the program that has migrated the database. Their merchant gets the prefix,
+// unless it is empty.
 func startRolling(t *testing.T, db *pgtest.DB, released, newer, prefix string) *rolling {
 	t.Helper()
 	dir := folder(t)
@@ -125,6 +123,8 @@ func startRolling(t *testing.T, db *pgtest.DB, released, newer, prefix string) *
 	t.Cleanup(r.simulator.Close)
 	if queryStrings(t, db.Conn(t), "SELECT extname::text FROM pg_extension ORDER BY 1")[0] == "citus" {
 		r.environment = append(r.environment, "PAYONCE_MERCHANTS="+r.listMerchant(dir, prefix))
+	} else if prefix != "" {
+		r.environment = append(r.environment, "PAYONCE_NUMBER_PREFIX="+prefix)
 	}
 	r.running = make([]*demoenv.Server, len(r.options))
 	for i := range r.running {

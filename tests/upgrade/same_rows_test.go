@@ -3,8 +3,8 @@
 package upgrade
 
 import (
+	"cmp"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -17,17 +17,40 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
+// In the dumps from before order_held, the last release opened that case for the order "returned". Staff have resolved
+// its failed refund, which now writes the money off, so nothing is left to decide.
 var comparedTables = []string{
 	"guard.idempotency_keys", "payments.orders", "payments.order_items", "payments.movements",
-	// The last release opened order_held for older data. TestAccountsChangeNoDeliveryAndSendNothing covers the events.
-	"payments.cases WHERE kind <> 'order_held'", "payments.journal WHERE event <> 'case_order_held'",
+	"payments.cases WHERE NOT (kind = 'order_held' AND order_id = 'returned' AND opened_at > $began)",
+	"payments.journal WHERE NOT (event = 'case_order_held' AND order_id = 'returned' AND at > $began)",
 }
 
-// listComparedColumns leaves out the columns that this release fills, drops or derives from a payment's account.
-const listComparedColumns = `SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute
-	WHERE attrelid = '%s'::regclass AND attnum > 0 AND NOT attisdropped
-	  AND attname NOT IN ('lane', 'uneventful', 'withheld', 'stops_delivery')
-	  AND attname || attrelid::regclass <> 'detailpayments.cases'`
+// comparedAs has the columns whose values may differ, each with the part that must be equal.
+var comparedAs = map[string]string{
+	// The last release left these unfilled in older dumps. TestUpgradeFillsEveryOrder checks their values.
+	"payments.orders.lane": "NULL", "payments.orders.uneventful": "NULL",
+	// The column is gone. TestAccountsChangeNoDeliveryAndSendNothing compares what it decided.
+	"payments.cases.stops_delivery": "NULL",
+	// A refused order now counts as withheld too. Its flag sends no event.
+	"payments.orders.withheld": "withheld OR refused_at IS NOT NULL",
+	// An open debt's case now names the provider, says that it is about a repayment also in older dumps, and has a
+	// failure code only if its refund has failed.
+	"payments.cases.detail": `CASE WHEN resolved_at IS NOT NULL THEN detail
+		WHEN kind = 'refund_failed' THEN detail - 'provider' - 'manual'
+		WHEN kind = 'refund_undelivered' THEN detail - 'provider' - 'failure_code' ELSE detail END`,
+	// Without the rows of the order "returned", the upgrade's later rows get lower IDs.
+	"payments.cases.case_id":    "CASE WHEN opened_at < $began THEN case_id END",
+	"payments.journal.entry_id": "CASE WHEN at < $began THEN entry_id END",
+}
+
+func listComparedColumns(t *testing.T, conn *pgx.Conn, table string) string {
+	columns := queryStrings(t, conn, `SELECT quote_ident(attname) FROM pg_attribute
+		WHERE attrelid = '`+table+`'::regclass AND attnum > 0 AND NOT attisdropped`)
+	for i, column := range columns {
+		columns[i] = cmp.Or(comparedAs[table+"."+column], column) + " AS " + column
+	}
+	return strings.Join(columns, ", ")
+}
 
 // readRows returns sorted rows as JSON. It hides the times at which the test itself ran.
 func readRows(t *testing.T, conn *pgx.Conn, table, columns string, began time.Time) (rows []string) {
@@ -45,7 +68,9 @@ func readRows(t *testing.T, conn *pgx.Conn, table, columns string, began time.Ti
 		}
 		return value
 	}
-	for _, text := range queryStrings(t, conn, "SELECT to_jsonb(r)::text FROM (SELECT "+columns+" FROM "+table+") AS r") {
+	query := strings.ReplaceAll("SELECT to_jsonb(r)::text FROM (SELECT "+columns+" FROM "+table+") AS r",
+		"$began", began.Format("'"+time.RFC3339+"'"))
+	for _, text := range queryStrings(t, conn, query) {
 		var row any
 		require.NoError(t, json.Unmarshal([]byte(text), &row))
 		encoded, err := json.Marshal(hide(row))
@@ -67,7 +92,7 @@ func TestUpgradeStoresWhatTheLastReleaseStored(t *testing.T) {
 		require.NoError(t, migrations.Apply(t.Context(), after.Conn(t)))
 		want, got, compared := before.Conn(t), after.Conn(t), 0
 		for _, table := range comparedTables {
-			columns := queryStrings(t, want, fmt.Sprintf(listComparedColumns, strings.Fields(table)[0]))[0]
+			columns := listComparedColumns(t, want, strings.Fields(table)[0])
 			rows := readRows(t, want, table, columns, began)
 			require.Equal(t, rows, readRows(t, got, table, columns, began), table)
 			compared += len(rows)

@@ -22,7 +22,7 @@ BEGIN
     v_result.movement := p_attempt;
     IF p_attempt.of_id IS NOT NULL THEN
         SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.of_id;
-        v_result.charge := v_charge;
+        v_result.payment := v_charge;
     END IF;
     RETURN v_result;
 END;

@@ -46,9 +46,9 @@ BEGIN
       FROM guard.idempotency_keys AS k
      WHERE k.scope = p_merchant AND k.key = v_row.idempotency_key AND k.fence = v_row.fence AND k.completed_at IS NULL;
     v_task.task := 'query';
-    v_task.charge := (payments.build_result(p_outcome => NULL, p_attempt => v_row)).charge;
+    v_task.payment := (payments.build_result(p_outcome => NULL, p_attempt => v_row)).payment;
     IF v_row.request_state = 'unsent' THEN
-        v_turn := payments.find_refund_turn(p_charge => v_task.charge, p_gaps => p_gaps, p_after_queue => false);
+        v_turn := payments.find_refund_turn(p_charge => v_task.payment, p_gaps => p_gaps, p_after_queue => false);
     END IF;
     IF v_key.lease_until > v_now THEN
         v_task.task := 'skip';
@@ -87,7 +87,7 @@ BEGIN
     END IF;
     IF v_task.task <> 'skip' AND (v_task.fence IS NOT NULL OR v_row.status IN ('processing', 'in_doubt')) THEN
         IF v_row.kind = 'refund' AND v_row.status IN ('processing', 'in_doubt') AND payments.may_resend_refund(p_refund => v_row) THEN
-            v_task.task := CASE WHEN v_row.request_state = 'unsent' AND NOT (payments.weigh_loss(p_charge => v_task.charge, p_refund => v_row)).ask_first
+            v_task.task := CASE WHEN v_row.request_state = 'unsent' AND NOT (payments.weigh_loss(p_charge => v_task.payment, p_refund => v_row)).ask_first
                                 THEN 'send' ELSE 'resend' END;
         ELSIF v_row.request_state = 'unsent' THEN
             -- The row says that the refund was never sent, but the commit that recorded the sending may have been

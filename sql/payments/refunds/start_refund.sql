@@ -180,7 +180,7 @@ $function$;
 COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, text, bigint, jsonb, jsonb, interval, interval, boolean, text, jsonb,
                                           text, text, jsonb, boolean) IS
 'Claims the key and starts a refund of a paid order. Without p_refund_id, one is derived. Outcomes beside those of guard.claim:
-  claimed                 as in start_charge. movement is the refund, charge its payment.
+  claimed                 as in start_charge. movement is the refund, and payment its charge.
   query_first             query movement at its provider, call record_evidence, and call again with its ID as p_queried.
     look_first              as in start_charge.
   list_first              commits may be lost: apply the provider''s list of the refunds of the payment in movement, and call

@@ -8,7 +8,7 @@ CREATE OR REPLACE FUNCTION payments.apply_webhook(
     p_event       text,
     p_evidence    jsonb,
     p_prefix      text DEFAULT '',
-    p_ttl         interval DEFAULT '30 days',
+    p_event_ttl   interval DEFAULT '30 days',
     p_auto_refund boolean DEFAULT false,
     p_scope       text DEFAULT 'webhook'
 )
@@ -69,7 +69,7 @@ BEGIN
     -- into a mismatch.
     v_claim := guard.claim(p_scope => p_scope, p_key => v_stored, p_request_path => 'POST /webhooks/' || v_evidence.provider,
                            p_request_hash => sha256(convert_to(p_event_key, 'UTF8')),
-                           p_lease => least(p_ttl, '1 minute'), p_ttl => p_ttl, p_recovers => true);
+                           p_lease => least(p_event_ttl, '1 minute'), p_ttl => p_event_ttl, p_recovers => true);
     IF v_claim.outcome = 'replay' THEN
         RETURN 'duplicate';
     ELSIF v_claim.outcome <> 'claimed' THEN
@@ -115,7 +115,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.apply_webhook(text, text, jsonb, text, interval, boolean, text) IS
-'Applies one verified webhook, once per provider account and p_event_key within p_ttl. Acknowledge it after applied, duplicate, recorded
+'Applies one verified webhook, once per provider account and p_event_key within p_event_ttl.
+Acknowledge it after applied, duplicate, recorded
 (not applied; a case is open if money moved) and foreign (another system''s). After conflict, mismatch or an error, have it delivered again.
 p_event: waiting (query the provider), paid, finished, failed, closed, refund_partial, refund_full, refund_failed, refund_undelivered,
 refund_pending (adds a lost refund), refund_reopened (the same, or a succeeded refund is pending again),
