@@ -37,7 +37,8 @@ BEGIN
            bool_or(r.has_arrived AND r.id = v_id AND m.movement_id <> p_refund.movement_id) AS has_twin,
            -- No provider knows of a transfer, which may be recorded days after it was made.
            bool_or(r.has_arrived AND m.amount = p_refund.amount
-                   AND (m.origin = 'manual') <> (p_refund.origin = 'manual')) AS has_equal
+                   AND (m.origin = 'manual') <> (p_refund.origin = 'manual')) AS has_equal,
+           count(*) FILTER (WHERE r.has_arrived AND m.amount = p_refund.amount) AS arrived
       INTO v_others
       FROM payments.movements AS m,
            LATERAL (SELECT coalesce(m.retry_of, m.movement_id), m.status = 'succeeded' AND m.destination IS NULL)
@@ -111,6 +112,15 @@ BEGIN
         PERFORM payments.emit_event(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id,
                                     p_kind => 'duplicate_refund_failed', p_reference => p_refund.movement_id)
           WHERE p_before = 'succeeded' AND v_others.has_twin;
+    END IF;
+    -- Money that has come back was not paid twice. If some excess remains, settle_payments opens a new case for it.
+    IF p_refund.failure_kind = 'returned' AND p_before <> 'failed' AND v_others.arrived < 2 THEN
+        UPDATE payments.cases AS c
+           SET resolved_at = v_now
+         WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id
+           AND (c.kind = 'refunded_twice' AND c.resolved_at IS NULL
+                AND (c.detail ? 'excess' OR (c.detail ->> 'amount')::bigint = p_refund.amount)) IS TRUE;
+        v_stored.excess := CASE WHEN FOUND THEN 0 ELSE v_stored.excess END;
     END IF;
     UPDATE payments.returns AS r
        SET refusal = v_stored.refusal, paused_until = v_stored.paused_until, excess = v_stored.excess

@@ -82,6 +82,27 @@ func (p *purchase) reverseRepayment(reference string) {
 	require.Equal(p.t, "recorded", result.Outcome)
 }
 
+func TestMoneyThatComesBackWasNotPaidTwice(t *testing.T) {
+	t.Parallel()
+	for name, comeBack := range map[string]func(*purchase){
+		"the refund":   func(p *purchase) { p.actAndReport("refund_fails") },
+		"the transfer": func(p *purchase) { p.reverseRepayment("transfer-1") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			forEachMethod(t, []payMethod{stripeElement}, func(_ *testing.T, p *purchase) {
+				p.completeByAnyMethod()
+				p.startHangingRefund(300)
+				p.recordRepayment("transfer-1", 300)
+				p.completeHangingRefund()
+				p.expectCases("refunded_twice")
+				comeBack(p)
+				p.expectAccount("paid", nil)
+			})
+		})
+	}
+}
+
 func TestRefundThatRepaymentsHaveReplacedIsNotRetried(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
