@@ -35,3 +35,11 @@ func TestARefundThatOnlyAStatementShowsCountsAndARecordedRepaymentHasNoLine(t *t
 	}
 	require.Equal(t, before-1000, refundable())
 }
+
+func TestAnImportOpensNoCaseForAnExcessThatItsOwnLinesUndo(t *testing.T) {
+	t.Parallel()
+	s := openStripeShop(t)
+	s.Import([]byte(stripeReport("-90.00,refund,pi_1,re_2", "90.00,refund_failure,pi_1,re_2")), noDay)
+	require.Equal(t, []string{"unknown_refund", "unknown_refund"},
+		s.Query("SELECT kind FROM payments.cases WHERE kind IN ('unknown_refund', 'refunded_twice')"))
+}

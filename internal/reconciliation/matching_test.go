@@ -67,6 +67,11 @@ func TestWhatALineMeans(t *testing.T) {
 		{"another program's order ID", "", []string{"100.00,charge,pi_2,ch_2,order-1"}, "foreign", ""},
 		{"another payonce", "", []string{"100.00,charge,pi_2,ch_2,order-1," + markOf("x"), "-5.00,refund,pi_2,re_2,order-1," + markOf("x")}, "foreign foreign", ""},
 		{"our lost attempt", "", []string{"100.00,charge,pi_2,ch_2,order-1," + markOf("tea")}, "paid_twice", "paid_twice"},
+		{
+			"our lost attempt, refunded", "",
+			[]string{"100.00,charge,pi_2,ch_2,order-1," + markOf("tea"), "-100.00,refund,pi_2,re_2,order-1," + markOf("tea")},
+			"unknown_payment unknown_refund", "unknown_payment unknown_refund",
+		},
 		{"one payment under another ID", "", []string{"100.00,charge,pi_2,ch_2,order-1," + chargeID}, "unknown_payment", "unknown_payment"},
 		{"two payments", "", []string{"100.00,charge,pi_2,ch_2,order-1," + chargeID, paid}, "paid_twice ok", "paid_twice"},
 		{"debit in progress", "status = 'pending', debiting = true", []string{paid}, "awaited", ""},

@@ -18,6 +18,7 @@ DECLARE
     v_wanted  record;
     v_case    payments.cases;
     v_kept    text[] := ARRAY[]::text[];
+    v_changed payments.cases[] := ARRAY[]::payments.cases[];
 BEGIN
     FOR v_wanted IN
         WITH differing AS MATERIALIZED (
@@ -51,17 +52,16 @@ BEGIN
             PERFORM payments.open_case(
                 p_merchant => coalesce(v_wanted.merchant, p_account), p_kind => v_wanted.kind, p_order_id => v_wanted.order_id,
                 p_charge_id => v_wanted.movement_id, p_event_key => v_wanted.event_key, p_detail => v_wanted.detail);
-            IF v_wanted.kind = ANY (c_kinds) THEN
-                PERFORM payments.settle_payments(
-                    p_merchant => coalesce(v_wanted.merchant, p_account), p_order_id => v_wanted.order_id);
-            END IF;
+            v_case.merchant := coalesce(v_wanted.merchant, p_account);
+            v_case.order_id := v_wanted.order_id;
+            v_case.kind := v_wanted.kind;
+            v_changed := v_changed || v_case;
         ELSIF v_case.resolved_at IS NOT NULL OR v_case.detail <> v_wanted.detail THEN
             UPDATE payments.cases AS c
                SET resolved_at = NULL, reason = NULL, detail = v_wanted.detail
              WHERE c.merchant = v_case.merchant AND c.case_id = v_case.case_id AND c.resolved_by IS NULL;
-            IF FOUND AND v_case.kind = ANY (c_kinds) THEN
-                PERFORM payments.settle_payments(p_merchant => v_case.merchant, p_order_id => v_case.order_id);
-            END IF;
+            CONTINUE WHEN NOT FOUND;
+            v_changed := v_changed || v_case;
         END IF;
     END LOOP;
     FOR v_case IN
@@ -71,9 +71,13 @@ BEGIN
     LOOP
         UPDATE payments.cases AS c SET resolved_at = v_now, reason = 'the statements no longer differ'
          WHERE c.merchant = v_case.merchant AND c.case_id = v_case.case_id AND c.resolved_at IS NULL;
-        IF v_case.kind = ANY (c_kinds) THEN
-            PERFORM payments.settle_payments(p_merchant => v_case.merchant, p_order_id => v_case.order_id);
-        END IF;
+        v_changed := v_changed || v_case;
+    END LOOP;
+    -- An account follows all of its cases at once. A refund without its reversal, for example, would seem an excess.
+    FOR v_wanted IN
+        SELECT DISTINCT c.merchant, c.order_id FROM unnest(v_changed) AS c WHERE c.kind = ANY (c_kinds) ORDER BY 1, 2
+    LOOP
+        PERFORM payments.settle_payments(p_merchant => v_wanted.merchant, p_order_id => v_wanted.order_id);
     END LOOP;
 END;
 $function$;

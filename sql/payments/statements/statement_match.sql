@@ -1,5 +1,5 @@
 -- Matches a statement line with its attempt, and sets the line's difference if the two disagree. It sets paid_twice
--- only if both payments are clearly ours, because that case advises the operator to refund one of them.
+-- only if both payments are clearly ours and the second has no refund, because that case advises to refund it.
 CREATE OR REPLACE FUNCTION payments.statement_match(p_line payments.statement_lines, p_zone text, p_now timestamptz)
 RETURNS payments.statement_lines
 LANGUAGE plpgsql
@@ -94,6 +94,12 @@ BEGIN
         END IF;
     END IF;
 
+    IF v_line.difference = 'paid_twice' THEN
+        PERFORM 1 FROM payments.statement_lines AS l
+          WHERE l.provider = p_line.provider AND l.day >= p_line.day AND l.difference IS NOT NULL AND l.in_force
+            AND l.account = p_line.account AND l.kind = 'refund' AND l.trade_no = p_line.trade_no;
+        v_line.difference := CASE WHEN FOUND THEN 'unknown_payment' ELSE 'paid_twice' END;
+    END IF;
     v_line.difference := CASE
         WHEN p_line.repeated THEN 'duplicate_line'
         WHEN NOT v_foreign THEN v_line.difference
