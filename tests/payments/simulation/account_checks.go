@@ -20,6 +20,7 @@ func (w *world) checkAccounts() {
 		return
 	}
 	for _, o := range w.orders {
+		w.checkShortTransfers(o)
 		paid := o.payments()
 		isEventful := len(paid) > 1 || !o.refusedAt.IsZero() || slices.ContainsFunc(paid, func(t *trade) bool {
 			return t.most > 0 || len(t.Entries) > 1 || o.view.payment != t
@@ -32,9 +33,24 @@ func (w *world) checkAccounts() {
 			if shown := page.FindAccount(w.findChargeID(t)); shown.ChargeID != "" {
 				w.checkDelivery(t, shown, page)
 				w.checkDebt(t, shown, debts[shown.ChargeID])
-				w.checkAdvisedAmount(t, shown)
+				w.checkAdvisedAmount(t, shown, page)
 				w.checkExcess(t, shown)
 			}
+		}
+	}
+}
+
+// checkShortTransfers requires a case exactly while the provider holds a transfer that is too small to pay its charge.
+func (w *world) checkShortTransfers(o *order) {
+	for _, t := range o.trades {
+		if !t.isShort || !w.isReported(t) || t.Paid > 0 && t.Paid < price {
+			continue
+		}
+		hasCase := slices.ContainsFunc(w.listCasesOf(o), func(c ledger.Case) bool {
+			return c.IsOpen("amount_mismatch") && c.Detail.TradeNo == t.TradeNo
+		})
+		if hasCase != (t.Paid == 0) {
+			w.violatef("account/short_transfer", "%d of %s is paid, and its case is open: %t", t.Paid, t.name, hasCase)
 		}
 	}
 }
@@ -99,9 +115,9 @@ var repayingActions = []casetext.Action{
 }
 
 // checkAdvisedAmount requires that no case advises to return more than is owed.
-func (w *world) checkAdvisedAmount(t *trade, shown operator.Account) {
+func (w *world) checkAdvisedAmount(t *trade, shown operator.Account, page operator.Order) {
 	_, most := w.findDebt(t)
-	for _, c := range w.listAccountCases(t.order) {
+	for _, c := range keepAccountCases(page.Cases) {
 		action := c.Describe(i18n.Locale{}).Action
 		if c.State.ChargeID == shown.ChargeID && slices.Contains(repayingActions, action) && c.State.Owed > most &&
 			(t.isShown || w.isInformed(t, shown)) {

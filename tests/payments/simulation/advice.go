@@ -48,9 +48,7 @@ func (w *world) checkAdvice(k task) string {
 func (w *world) findHarm(k task) string {
 	t, i := k.trade, w.findRefund(k.trade.order, k.amount)
 	isRefunded := t.Paid-t.Disputed > t.left()
-	// Advice to refund a fully refunded payment is harmful. It is tolerated in a paid_twice case, because payonce
-	// knows that case's second payment only from a statement, and so never learns that the payment was refunded.
-	refundsTheRest := k.Kind != "paid_twice" && slices.Contains([]casetext.Action{
+	refundsTheRest := slices.Contains([]casetext.Action{
 		casetext.RefundExtra, casetext.RefundAtProvider, casetext.ComparePayments, casetext.DeliverOrRefund,
 		casetext.RepayOutside,
 	}, k.action)

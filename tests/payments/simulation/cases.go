@@ -93,14 +93,12 @@ func (w *world) isTrue(c ledger.Case, o *order, cases []ledger.Case) bool {
 		if c.Detail.Excess != 0 {
 			return w.isTrueExcess(c)
 		}
-		// The check of t.Bounced below tolerates a false alarm. A refund is accepted and later fails (t.Bounced), but
-		// payonce is not told and still counts it as paid. Staff then repay the buyer, and happen to use both a bank
-		// transfer and a refund in the provider's dashboard. payonce adds these two to the failed refund, so the sum
-		// seems to exceed the payment.
+		// A transfer can seem to repeat a refund whose failure payonce has not heard of, but only until it has.
 		return slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.overdue > 0 }) ||
-			some(func(t *trade) bool { return slices.Contains(t.seemRepeated, c.Detail.Amount) }) ||
-			some(func(t *trade) bool { return t.mayRepeatTransfer(c.Detail.Amount) }) ||
-			some(func(t *trade) bool { return t.transferred > 0 && t.staffRefunded && t.Bounced })
+			some(func(t *trade) bool {
+				return slices.Contains(t.seemRepeated, c.Detail.Amount) && (c.ResolvedAt != nil || !w.isReported(t))
+			}) ||
+			some(func(t *trade) bool { return t.mayRepeatTransfer(c.Detail.Amount) })
 	case "order_held": // Without a full refund, WeChat Pay's report of a refund or a lost dispute, nothing is held.
 		return some(func(t *trade) bool {
 			return t.staffRefunded || t.everLost || t.Bounced || t.transferred > 0 || !w.lostAt.IsZero()

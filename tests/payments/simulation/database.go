@@ -77,6 +77,7 @@ func newDatabase(t *testing.T) *database {
 	made := pgtest.New(t)
 	d := &database{t: t, owner: made.Conn(t)}
 	d.exec(clockSQL)
+	d.exec("SET plan_cache_mode = force_generic_plan; SET jit = off")
 	d.rewrite(func(definition string) string {
 		for substitute, original := range substitutes {
 			definition = original.ReplaceAllLiteralString(definition, substitute)

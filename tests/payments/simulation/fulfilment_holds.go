@@ -24,12 +24,19 @@ func (w *world) listCasesOf(o *order) []ledger.Case {
 	return slices.DeleteFunc(listCases(in), func(c ledger.Case) bool { return w.orderOfCase(in, c) != o })
 }
 
-// listAccountCases returns the open cases about the debts and holds of an order.
-func (w *world) listAccountCases(o *order) []operator.Case {
-	filter := operator.CaseFilter{Merchant: o.shop.name, OrderID: o.id, State: "open", Limit: 100}
+// keepAccountCases returns those of the cases that are open, and about a debt or hold.
+func keepAccountCases(cases []operator.Case) []operator.Case {
+	return slices.DeleteFunc(slices.Clone(cases), func(c operator.Case) bool {
+		return c.ResolvedAt != nil || c.State == nil || c.State.Follows == ""
+	})
+}
+
+// readAccountCase returns a case as the console shows it, in a list that is empty unless it is an open debt or hold.
+func (w *world) readAccountCase(o *order, id int64) []operator.Case {
+	filter := operator.CaseFilter{ID: id, State: "open", Limit: 1}
 	cases, err := o.shop.installation.db.desk.Cases(w.t.Context(), filter)
 	require.NoError(w.t, err)
-	return slices.DeleteFunc(cases, func(c operator.Case) bool { return c.State == nil || c.State.Follows == "" })
+	return keepAccountCases(cases)
 }
 
 func (w *world) findPayment(o *order, chargeID string) *trade {
@@ -44,8 +51,8 @@ func (w *world) findPayment(o *order, chargeID string) *trade {
 // writeOff closes a case. For a debt or hold, that is a decision about the amount that the case shows.
 func (w *world) writeOff(o *order, id int64) {
 	w.logf("staff close a case of %s", o)
-	for _, c := range w.listAccountCases(o) {
-		if t := w.findPayment(o, c.State.ChargeID); c.ID == id && t != nil && c.State.AtStake > 0 {
+	for _, c := range w.readAccountCase(o, id) {
+		if t := w.findPayment(o, c.State.ChargeID); t != nil && c.State.AtStake > 0 {
 			w.notef("that writes off %d of %s", c.State.AtStake, t.name)
 			t.writtenOff[id] = c.State.AtStake
 		}

@@ -124,7 +124,8 @@ func (w *world) sendRefund(i *intent) {
 func (w *world) repayByHand(t *trade, r *rand.Rand) {
 	if w.isAtRest(t) {
 		w.logf("staff repay the buyer of %s", t.order)
-		t.order.staffRefunded = true
+		// A colleague may have made a transfer and not recorded it.
+		t.order.staffRefunded, t.repaidBlindly = true, t.repaidBlindly || len(t.unrecorded) > 0
 		w.transfer(t, w.pickReturn(t, r), nil)
 	}
 }

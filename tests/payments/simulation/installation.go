@@ -176,7 +176,7 @@ SELECT ARRAY['order', merchant || '/' || order_id, '', status, '']::text[]
   FROM (SELECT * FROM payments.orders ORDER BY created_at) AS o`
 
 // recordTransitions adds status changes to the timeline and the coverage report. It also checks that a success, which a
-// client may have read, never becomes pending again.
+// client may have read, becomes pending again only if a bank has sent a refund back.
 func (w *world) recordTransitions(in *installation) {
 	defer w.observeDeliveries()
 	for _, row := range queryAll[[]string](in.db, statesSQL) {
@@ -188,7 +188,8 @@ func (w *world) recordTransitions(in *installation) {
 			w.count("state", kind, status)
 			w.count("transition", kind, before, "->", status)
 			w.notef("payonce: %s %s: %s -> %s", row[1], strings.TrimSpace(kind+" "+row[4]), before, status)
-			if before == "succeeded" && status == "pending" {
+			isSentBack := kind == opRefund && slices.ContainsFunc(o.trades, func(t *trade) bool { return t.wasSentBack })
+			if before == "succeeded" && status == "pending" && !isSentBack {
 				w.violateOrderf(o, "shop_state/success_undone", "a successful %s of %s is pending again", kind, row[1])
 			}
 		}

@@ -66,6 +66,10 @@ type trade struct {
 	submittedAt, paidAt time.Time
 	// hasVoucher means that the buyer has a voucher or the instructions for a bank transfer.
 	hasVoucher bool
+	// isShort means that the buyer has transferred only a part of the amount. The ledger has no entry for that.
+	isShort bool
+	// wasSentBack means that the buyer's bank has sent a successful refund back to the provider.
+	wasSentBack bool
 	// transferred is what the operator has repaid outside the provider.
 	transferred int64
 	// repaidEarly means that a bank transfer was recorded when payonce could not link it to a refund, because the

@@ -78,10 +78,6 @@ func TestBrokenRulesOfAdviceAreFound(t *testing.T) {
 			"harmful_advice/repaid_already", 43,
 		},
 		{
-			"a dispute's advice counts a later refund", "describe_case_state", "'refunded', coalesce(",
-			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, 0, ", "harmful_advice/refunded_dispute_accepted", 48,
-		},
-		{
 			"a dispute's advice drops a failed refund", "describe_case_state", "'refunded', coalesce(",
 			"'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, ", "harmful_advice/no_refund_to_prove", 135,
 		},
@@ -138,15 +134,11 @@ func TestBrokenRulesOfMessagesAreFound(t *testing.T) {
 
 // The database loses the retry of a failed refund. A shop that then read the failure would refund under a new ID.
 func TestBrokenRuleOfLostRetriesIsFound(t *testing.T) {
-	l := newLab(t)
-	run := func() result {
-		s := newSetup(1)
-		s.providers, s.neighbor, s.listed, s.losses, s.plans = []string{stripe}, false, nil, 1, []orderPlan{{}}
-		w := l.newWorld(1, s)
-		defer w.close()
-		o := w.orders[0]
-		w.chargeBy(o, listMethods(stripe, methods)[0])
-		w.wait(time.Second)
+	m := mutation{
+		function: "may_have_lost_retry", original: "BEGIN", broken: "BEGIN RETURN false;",
+		violation: "double_refund/stripe/after_loss",
+	}
+	requireFoundAfterPayment(t, m, func(w *world, o *order) {
 		body := map[string]any{"order_id": o.id, "amount": 300, "refund_id": "r1"}
 		i := &intent{name: opRefund, op: opRefund, order: o, amount: 300, body: body}
 		w.begin(i)
@@ -165,13 +157,43 @@ func TestBrokenRuleOfLostRetriesIsFound(t *testing.T) {
 			w.wait(15 * time.Minute)
 			w.retry(i, false)
 		}
+	})
+}
+
+// The buyer is repaid after a dispute has opened. Its case must then no longer offer to accept the dispute.
+func TestBrokenRuleOfLaterRefundsIsFound(t *testing.T) {
+	m := mutation{
+		function: "describe_case_state", original: "'refunded', coalesce(",
+		broken:    "'refunded', coalesce((v_case.detail ->> 'refunded')::bigint, 0, ",
+		violation: "harmful_advice/refunded_dispute_accepted",
+	}
+	requireFoundAfterPayment(t, m, func(w *world, o *order) {
+		require.True(t, w.act("bank", o.view.payment, "dispute"))
+		w.wait(time.Second)
+		w.transfer(o.view.payment, 300, nil)
+		w.checkOpenAdvice()
+	})
+}
+
+// requireFoundAfterPayment plays steps that random histories rarely have, on an order that was paid by card.
+func requireFoundAfterPayment(t *testing.T, m mutation, play func(*world, *order)) {
+	t.Helper()
+	l := newLab(t)
+	run := func() result {
+		s := newSetup(1)
+		s.providers, s.neighbor, s.listed, s.losses, s.plans = []string{stripe}, false, nil, 1, []orderPlan{{}}
+		w := l.newWorld(1, s)
+		defer w.close()
+		w.chargeBy(w.orders[0], listMethods(stripe, methods)[0])
+		w.wait(time.Second)
+		play(w, w.orders[0])
 		return w.result
 	}
 	got := run()
 	require.Empty(t, got.violations, strings.Join(got.timeline, "\n"))
-	defer l.mutate(t, "may_have_lost_retry", "BEGIN", "BEGIN RETURN false;")()
+	defer l.mutate(t, m.function, m.original, m.broken)()
 	got = run()
-	require.Contains(t, got.violations, "double_refund/stripe/after_loss", strings.Join(got.timeline, "\n"))
+	require.Contains(t, got.violations, m.violation, strings.Join(got.timeline, "\n"))
 }
 
 // mutation is a deliberate bug, made by replacing part of an installed SQL function. The search for a history that

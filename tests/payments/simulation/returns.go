@@ -14,6 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/rig/ledger"
 )
 
 // returnsTheme is fulfilmentTheme with many payments that must go back, in every way, and often cannot.
@@ -33,11 +34,13 @@ const (
 	redirectRefund   = "redirect a stranded refund"
 	payLess          = "pay too little"
 	clearMetadata    = "clear the metadata"
+	bounceRefund     = "send a refund back"
+	transferShort    = "transfer too little"
 )
 
 var returnKinds = []string{
 	toggleRejections, retryRefund, refundInPortal, transferAnyway, disputeSilently, workOnCase, reopenCase,
-	strandRefund, redirectRefund, payLess, clearMetadata, refundAnyway,
+	strandRefund, redirectRefund, payLess, clearMetadata, refundAnyway, bounceRefund, transferShort,
 }
 
 func newReturnsHistory(seed uint64) history {
@@ -78,6 +81,7 @@ func (s setup) withReturns(seed uint64) setup {
 		s.weights[payLess] = 24
 	}
 	s.holdsRefunds = chance(r, 0.6)
+	s.weights[bounceRefund], s.weights[transferShort] = pick(r, 0, 12), pick(r, 0, 24)
 	return s
 }
 
@@ -96,6 +100,11 @@ func (w *world) rejectRefunds() {
 	}
 }
 
+// accountCasesSQL lists the open cases about debts and holds. It costs far less than the console's list.
+const accountCasesSQL = `
+SELECT to_jsonb(c) FROM payments.cases AS c JOIN payments.returns AS r USING (case_id)
+ WHERE c.resolved_at IS NULL ORDER BY c.case_id`
+
 func (w *world) addReturnActions(a actions) {
 	if w.refundDeclines == nil {
 		return
@@ -111,8 +120,19 @@ func (w *world) addReturnActions(a actions) {
 		for _, t := range w.findPaying(o) {
 			a.addIf(t.staffRefunded, refundAnyway, o.String(), func(*rand.Rand) { w.refundByHand(t, int64(300+w.step)) })
 		}
-		for _, c := range w.listAccountCases(o) {
-			a.addIf(true, workOnCase, c.OrderID+" "+c.Kind, func(r *rand.Rand) { w.workOnCase(o, c, r) })
+	}
+	in := w.installations[0]
+	for _, c := range queryAll[ledger.Case](in.db, accountCasesSQL) {
+		a.addIf(true, workOnCase, c.OrderID+" "+c.Kind, func(r *rand.Rand) {
+			o := w.orderOfCase(in, c)
+			w.workOnCase(o, w.readAccountCase(o, c.ID)[0], r)
+		})
+	}
+	for _, o := range w.offers {
+		if t := w.tradeBehind(o.next); t != nil && t.Provider == stripe && t.debit == nil {
+			a.addIf(t.Payable && !t.awaitsFunds(), transferShort, o.name, func(*rand.Rand) {
+				t.isShort = w.act("buyer", t, "transfer") && w.act("buyer", t, "transfer_short") || t.isShort
+			})
 		}
 	}
 	for _, t := range w.trades {
@@ -134,7 +154,7 @@ func (w *world) addProviderQuirks(a actions, t *trade) {
 		t.Bounced = true
 		w.noteAction("bank", t, "refund_undelivered")
 	})
-	a.addIf(t.Stranded > 0, redirectRefund, t.name, func(r *rand.Rand) {
+	a.addIf(t.Provider == wechat && t.Stranded > 0, redirectRefund, t.name, func(r *rand.Rand) {
 		w.act("finance", t, pick(r, "refund_to_merchant", "refund_to_merchant", "refund_to_buyer"))
 	})
 	if t.Provider == stripe {
@@ -142,6 +162,15 @@ func (w *world) addProviderQuirks(a actions, t *trade) {
 		a.addIf(t == t.order.view.payment, clearMetadata, t.name, func(*rand.Rand) {
 			w.act("finance", t, "clear_metadata")
 		})
+		a.addIf(t.sumRefunded() > 0, bounceRefund, t.name, func(*rand.Rand) { w.bounceRefund(t) })
+	}
+}
+
+// bounceRefund makes the buyer's bank send a successful refund back to Stripe, where it waits for other bank details.
+func (w *world) bounceRefund(t *trade) {
+	if before := t.Stranded; w.act("bank", t, "refund_bounces") {
+		t.Bounced, t.wasSentBack, t.isShown = true, true, false
+		t.doubtful += t.Stranded - before
 	}
 }
 
@@ -180,7 +209,9 @@ func (w *world) disputeSilently(t *trade) {
 		}
 	}
 	// Only a query can now reveal the payment, and it shows the dispute too once no result can be outdated.
-	t.isShown = !isHeard && w.findChargeID(t) == ""
+	if t.isShown = !isHeard && w.findChargeID(t) == ""; t.isShown {
+		w.count("dispute that only a query shows")
+	}
 	w.advance(longestListLag)
 }
 

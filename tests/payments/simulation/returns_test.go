@@ -34,11 +34,11 @@ func TestBrokenRulesOfAccountsAreFound(t *testing.T) {
 	check(isAtStripe(clearMetadata), mutation{
 		"a stored ID says whose an object is", "find_charge",
 		"p_evidence.number IS NULL OR p_evidence.number = p_evidence.mark",
-		"false", "account/(gone_but_deliverable|false_debt|debt_forgotten)", 105,
+		"false", "account/(gone_but_deliverable|false_debt|debt_forgotten)", 111,
 	})
 	check(refundsSilently, mutation{
 		"the provider is asked before a rejection leads to advice", "explain_rejection", "BEGIN", "BEGIN RETURN '';",
-		"account/harmful_advice", 1,
+		"account/harmful_advice", 59,
 	})
 	check(transfers, mutation{
 		"an unwelcome fact is recorded", "operator_record_repayment", "p_amount > v_charge.amount",
@@ -48,14 +48,14 @@ func TestBrokenRulesOfAccountsAreFound(t *testing.T) {
 		"an excess opens a case", "update_excess_case", "BEGIN", "BEGIN RETURN;", "account/excess_unreported", 5,
 	})
 	check(func(s setup) bool { return s.rejectsRefunds && s.goods > 0 && len(s.providers) == 1 }, mutation{
-		"a write-off counts as returned", "is_refund_covered", "- v_account.written_off", "", "account/sent_too_much", 1,
+		"a write-off counts as returned", "is_refund_covered", "- v_account.written_off", "", "account/sent_too_much", 137,
 	})
 	check(rejects, mutation{
 		"the list shows the debt", "list_debts", "r.charge_id, r.owed,", "r.charge_id, o.amount AS owed,",
 		"account/false_debt", 14,
 	})
 	check(paysTwice, mutation{
-		"an extra payment is listed", "describe_payment", "+ v_account.awaited", "", "owed/unlisted", 43,
+		"an extra payment is listed", "describe_payment", "+ v_account.awaited", "", "owed/unlisted", 73,
 	})
 	check(refuses, mutation{
 		"a refused order is listed", "list_debts", "r.owed > 0", "r.owed > 0 AND r.refusal IS NULL", "owed/unlisted", 21,
