@@ -30,12 +30,8 @@ func TestPriceAndOrderAreTheShops(t *testing.T) {
 	}
 	s.press(links[0], "pay")
 	require.Equal(t, int64(5800), s.simulator.Ledger()[0].Amount)
-	require.Eventually(t, func() bool {
-		_, body := ann.send(http.MethodGet, s.shop+"/order", nil)
-		return body != "{}\n"
-	}, patience, tick)
-	_, body := bob.send(http.MethodGet, s.shop+"/order", nil)
-	require.Equal(t, "{}\n", body, "Bob has not paid")
+	require.Eventually(t, func() bool { return ann.look().State == "shipped" }, patience, tick)
+	require.Empty(t, bob.look().State, "Bob has not paid")
 }
 
 func TestBadRequests(t *testing.T) {

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"encoding/json"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -184,6 +185,15 @@ func (s *street) visitor() visitor {
 	status, _ := v.send(http.MethodGet, s.shop, nil)
 	require.Equal(s.t, http.StatusOK, status)
 	return v
+}
+
+// look asks for the visitor's order, as the page does.
+func (v visitor) look() (answer told) {
+	v.t.Helper()
+	status, body := v.send(http.MethodGet, v.shop+"/order", nil)
+	require.Equal(v.t, http.StatusOK, status, body)
+	require.NoError(v.t, json.Unmarshal([]byte(body), &answer))
+	return answer
 }
 
 func (v visitor) send(method, address string, header http.Header, form ...string) (status int, body string) {

@@ -71,7 +71,9 @@ func (s shop) handler() http.Handler {
 	mux.HandleFunc("GET /wechat", s.wechat.receiveCode)
 	mux.HandleFunc("POST /webhook", s.receiveWebhook)
 	mux.HandleFunc("POST /new", func(w http.ResponseWriter, r *http.Request) {
-		newOrder(w, r)
+		if !isOutdated(r) { // an old page must not replace an order that the buyer may be paying
+			newOrder(w, r)
+		}
 		back(w, r)
 	})
 	mux.Handle("GET /", http.FileServerFS(files))
@@ -87,10 +89,11 @@ func (s shop) home(w http.ResponseWriter, r *http.Request) {
 		s.wechat.requestCode(w, r)
 		return
 	}
-	if orderOf(r) == "" {
-		newOrder(w, r)
+	order := orderOf(r)
+	if order == "" {
+		order = newOrder(w, r)
 	}
-	offered, err := s.store.readOffer(r.Context(), orderOf(r))
+	offered, err := s.store.readOffer(r.Context(), order)
 	if err != nil {
 		askToRetry(w, r, err)
 		return
@@ -101,7 +104,7 @@ func (s shop) home(w http.ResponseWriter, r *http.Request) {
 	if insideWeChat(r) { // WeChat adds its own script to the page, which the policy must not block
 		w.Header().Set("Content-Security-Policy", "frame-ancestors 'none'")
 	}
-	v := view{offered, s.card, onPhone(r), readsChinese(r)}
+	v := view{offered, order, s.card, onPhone(r), readsChinese(r)}
 	if err := page.Execute(w, v); err != nil {
 		log.Print("show the page: ", err)
 	}
@@ -114,6 +117,7 @@ func readsChinese(r *http.Request) bool {
 // view is the data for the template page.html.
 type view struct {
 	offer
+	Order   string
 	Card    card
 	Phone   bool
 	chinese bool
@@ -138,9 +142,11 @@ const (
 	orderPrefix = "TEA"
 )
 
-// newOrder gives the visitor a new session, and so a new order.
-func newOrder(w http.ResponseWriter, r *http.Request) {
-	setCookie(w, r, cookie, rand.Text(), 24*time.Hour)
+// newOrder gives the visitor a new session, and so a new order, whose ID it returns.
+func newOrder(w http.ResponseWriter, r *http.Request) string {
+	session := rand.Text()
+	setCookie(w, r, cookie, session, 24*time.Hour)
+	return deriveOrderID(session)
 }
 
 // setCookie sets a cookie that scripts cannot read. With a lifetime of 0, it lasts until the browser closes.
@@ -163,8 +169,19 @@ func orderOf(r *http.Request) string {
 	if err != nil {
 		return ""
 	}
-	sum := sha256.Sum256([]byte(session.Value))
+	return deriveOrderID(session.Value)
+}
+
+func deriveOrderID(session string) string {
+	sum := sha256.Sum256([]byte(session))
 	return orderPrefix + base32.StdEncoding.EncodeToString(sum[:10])
+}
+
+// isOutdated reports whether a request comes from the page of another order than the visitor's. That happens when the
+// cookie has ended, or another tab has begun a new order.
+func isOutdated(r *http.Request) bool {
+	shown := r.FormValue("shown")
+	return shown != "" && shown != orderOf(r)
 }
 
 func main() {

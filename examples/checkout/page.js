@@ -3,18 +3,23 @@
 // Choosing another method starts a new attempt, with a new key.
 
 const main = document.querySelector("main");
-const [form, card] = main.querySelectorAll("form");
+const [form, card, again] = main.querySelectorAll("form");
 const message = main.querySelector("[role=status]");
 const link = main.querySelector("a");
 const code = main.querySelector("img");
 
-// The attempt is kept in localStorage until it has a final result, so that it survives a reload and other tabs can see
-// it.
+// Every request says which order this page shows, so that the page never pays or describes another one.
+const shown = main.dataset.order;
+
+// The attempt is kept in localStorage until it has a result, so that it survives a reload and other tabs can see it.
+// Its order stays there until the buyer leaves that order.
+const readStored = () => JSON.parse(localStorage.getItem("attempt") ?? "{}");
 const attempt = {
-  get: () => JSON.parse(localStorage.getItem("attempt") ?? "{}"),
-  begin: (way) => localStorage.setItem("attempt", JSON.stringify({ way, key: randomKey() })),
-  end: () => localStorage.removeItem("attempt"),
+  get: () => (readStored().order === shown ? readStored() : {}),
+  begin: (way) => localStorage.setItem("attempt", JSON.stringify({ order: shown, way, key: randomKey() })),
+  end: () => attempt.get().way && localStorage.setItem("attempt", JSON.stringify({ order: shown })),
 };
+again.addEventListener("submit", () => attempt.get().order && localStorage.removeItem("attempt"));
 
 const randomKey = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16)).join("-");
 
@@ -40,9 +45,11 @@ addEventListener("storage", resume);
 // Check the order at once when the network is back, and when the buyer returns from the wallet app.
 addEventListener("online", () => follow());
 addEventListener("focus", () => follow());
+// The browser's Back button can restore the page of an earlier order.
+addEventListener("pageshow", (event) => event.persisted && location.reload());
 
-// follow sends the stored payment attempt to the shop, and polls the order until it has a result. A new call cancels
-// the previous one.
+// follow sends the stored payment attempt to the shop, and polls the order. No result ends the polling, because an
+// earlier code can still be paid, and a refund can fail. A new call cancels the previous one.
 async function follow(clicked = false) {
   latest?.abort();
   const { signal } = (latest = new AbortController());
@@ -52,7 +59,8 @@ async function follow(clicked = false) {
     try {
       const { way, key } = attempt.get();
       if (way && !payment) {
-        payment = await ask("pay", { method: "POST", headers: { "Idempotency-Key": key }, body: new URLSearchParams({ way }), signal });
+        const body = new URLSearchParams({ way, shown });
+        payment = await ask("pay", { method: "POST", headers: { "Idempotency-Key": key }, body, signal });
         payment.ends = performance.now() + 1000 * payment.left; // NaN if the expiry is unknown
         if (clicked && payment.state === "open") location.assign(payment.link);
         if (clicked && payment.sheet && !(payment.left < 0)) {
@@ -60,22 +68,17 @@ async function follow(clicked = false) {
           openSheet(payment.sheet);
         }
       }
-      const order = await ask(`order?charge=${payment?.charge ?? ""}`, { signal });
-      if ((order.state === "failed" && payment.code) || (!order.state && performance.now() > payment?.ends)) {
-        attempt.begin(way); // the QR code or link has expired, so get a new one
+      const order = await ask(`order?shown=${shown}&charge=${payment?.charge ?? ""}`, { signal });
+      const hasExpired = order.state ? order.state === "failed" && payment.code : performance.now() > payment?.ends;
+      if (way && hasExpired) {
+        attempt.begin(way); // get a new QR code or link
         payment = undefined;
       } else {
         const result = { state: "new", ...payment, ...order };
         show(result, way);
-        if (["shipped", "refunding", "returning", "held", "unknown"].includes(result.state)) {
-          attempt.end(); // the buyer has paid, but a refund or a second payment may still follow
-        } else if (result.state === "confirming") {
-          // Keep the attempt, because the buyer can go on with it if the debit fails.
-        } else if (!way) {
-          return;
-        } else if (!["scan", "open", "card", "jsapi"].includes(result.state)) {
-          return attempt.end();
-        }
+        // While a debit is being confirmed, the attempt stays, because the buyer can go on with it if the debit fails.
+        if (!["scan", "open", "card", "jsapi", "confirming"].includes(result.state)) attempt.end();
+        if (!order.order) return; // there is no order to follow
       }
     } catch (problem) {
       if (signal.aborted) return;
@@ -102,13 +105,13 @@ function show(result, way) {
   for (const each of main.querySelectorAll("[data-extra]")) {
     each.toggleAttribute("hidden", each.getAttribute("data-extra") !== result.extra);
   }
-  main.querySelector("#order").textContent = result.order ?? "";
   main.querySelector("#duplicates").textContent = result.duplicates ?? "";
   takeCard(result.secret);
   link.href = result.link ?? "";
   link.target = result.code ? "_blank" : "";
   code.src = result.code ? `data:image/png;base64,${result.code}` : "data:,";
-  say(result.state === "scan" ? way : result.state);
+  const hasLostOrder = result.state === "new" && (readStored().order ?? shown) !== shown;
+  say(hasLostOrder ? "earlier" : result.state === "scan" ? way : result.state);
 }
 
 let isSheetOpen = false;
@@ -126,24 +129,38 @@ async function openSheet(parameters) {
 async function takeCard(secret = "") {
   if (card.dataset.secret === secret) return;
   card.dataset.secret = secret;
-  if (!secret) return;
-  if (!window["Stripe"]) {
-    const script = document.createElement("script");
-    script.src = card.dataset.script;
-    script.onerror = () => delete card.dataset.secret; // the next poll of the order tries to load it again
-    await new Promise((done) => {
-      script.onload = done;
-      document.head.append(script);
-    });
+  const [problem, button] = card.querySelectorAll(":scope > :is(p, button)");
+  button.toggleAttribute("disabled", true);
+  if (!secret) return problem.replaceChildren();
+  if (!window["Stripe"] && !(await loadScript(card.dataset.script))) {
+    if (problem.textContent !== card.dataset.blocked) problem.textContent = card.dataset.blocked;
+    delete card.dataset.secret; // the next poll of the order tries to load it again
+    return;
   }
   const stripe = window["Stripe"](card.dataset.key);
   const elements = stripe.elements({ clientSecret: secret });
   elements.create("payment").mount("#card div");
+  problem.replaceChildren();
+  button.toggleAttribute("disabled", false);
   card.onsubmit = async (event) => {
     event.preventDefault();
+    problem.replaceChildren();
     const { error } = await stripe.confirmPayment({ elements, confirmParams: { return_url: location.origin + "/" } });
-    card.querySelector("p").textContent = error.message;
+    problem.textContent = error.message;
   };
+}
+
+// loadScript resolves to whether the script has loaded.
+function loadScript(src) {
+  return new Promise((done) => {
+    const script = Object.assign(document.createElement("script"), { src });
+    script.onload = () => done(true);
+    script.onerror = () => {
+      script.remove();
+      done(false);
+    };
+    document.head.append(script);
+  });
 }
 
 // say shows the status message with the given name. The texts are in data attributes in page.html. An unchanged text

@@ -30,12 +30,13 @@ type told struct {
 	//  - held: the order is under review. It was paid, and has neither shipped nor a refund under way.
 	//  - confirming, resolved: as in payonce's payment_status.
 	//  - unknown: the order has not shipped, and payonce does not say what has become of its money.
-	//  - closed, unavailable: nothing was paid, and the order has ended or there is no stock for a new one.
+	//  - closed, unavailable: payonce knows of no payment, and the order has ended or there is no stock for it.
+	//  - missing: the browser no longer has the order that its page shows, so the shop says nothing about it.
 	//  - failed: this payment attempt has failed, and the buyer may start another.
 	//  - browser: ask the buyer to leave WeChat's built-in browser.
 	//  - "" (omitted from the JSON): nothing has changed.
 	State string `json:"state,omitempty"`
-	// Order is the order's ID, once the order is paid.
+	// Order is the order's ID, once the order is placed.
 	Order string `json:"order,omitempty"`
 	// Extra is owed or refunded if the buyer of a shipped order has paid more than once.
 	Extra string `json:"extra,omitempty"`
@@ -91,6 +92,9 @@ func needsBrowser(r *http.Request, terms map[string]any) bool {
 
 // pay starts a payment attempt for the order. A retry with the same key gets the same response.
 func (s shop) pay(r *http.Request) (told, error) {
+	if isOutdated(r) {
+		return s.look(r)
+	}
 	order, key, request := orderOf(r), r.Header.Get("Idempotency-Key"), s.terms(r, r.PostFormValue("way"))
 	if order == "" || key == "" || len(key) > 100 || request == nil {
 		return told{}, errPage
@@ -100,8 +104,11 @@ func (s shop) pay(r *http.Request) (told, error) {
 	}
 	// The order and its price are stored before money can move, so that every retry sends the same amount.
 	placed, err := s.store.placeOrder(r.Context(), order)
-	if err != nil || placed.State == "" {
-		return told{State: "unavailable"}, err
+	if err != nil {
+		return told{}, err
+	}
+	if placed.State == "" || placed.Stock == 0 { // a new payment would only be refunded
+		return s.look(r)
 	}
 	key = order + "." + key // so that the keys of different visitors never collide
 	if address, named := request["payer_client_ip"].(string); named {
@@ -125,14 +132,13 @@ func (s shop) pay(r *http.Request) (told, error) {
 		}
 	}
 	var refused problem
-	switch errors.As(err, &refused); {
-	case refused.Code == "order_paid":
-		return s.look(r)
-	case refused.Retry == "never" && refused.Code != "key_reused": // the order is closed
-		return told{State: "closed"}, nil
-	case refused.Retry == "new_key", refused.Code == "key_reused": // the order can be paid only once
-		return told{State: "failed"}, nil
-	case err != nil:
+	if errors.As(err, &refused); refused.Retry == "never" || refused.Retry == "new_key" {
+		// This attempt is over, but only the order says whether another one has paid it.
+		result, err := s.look(r)
+		result.State = cmp.Or(result.State, "failed")
+		return result, err
+	}
+	if err != nil {
 		return told{}, err
 	}
 	result := told{State: "open", Charge: charge.ID, Link: charge.Next["payment_url"]}

@@ -117,7 +117,7 @@ func TestCardsInOurPage(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")
 	try := func(card string) {
-		b.do(chromedp.WaitVisible(chromedp.CSS("#card select")), chromedp.SetValue(chromedp.CSS("#card select"), card), chromedp.Click(chromedp.CSS("#card button")))
+		b.do(chromedp.WaitVisible(chromedp.CSS("#card button:enabled")), chromedp.SetValue(chromedp.CSS("#card select"), card), chromedp.Click(chromedp.CSS("#card button")))
 	}
 	b.pays("card", 2)
 	try("pm_card_chargeDeclined")

@@ -16,9 +16,9 @@ const patienceOnceDecided = 10 * time.Second
 // look syncs the visitor's order, and reports how far the order, or the charge that the page is showing, has come.
 // Once the shop has decided the order, look responds even if payonce does not.
 func (s shop) look(r *http.Request) (told, error) {
-	id, shown := orderOf(r), r.FormValue("charge")
-	if id == "" {
-		return told{State: "closed"}, nil
+	id, charge := orderOf(r), r.FormValue("charge")
+	if id == "" || isOutdated(r) {
+		return told{State: "missing"}, nil
 	}
 	ctx := r.Context()
 	own, err := s.store.readOffer(ctx, id)
@@ -38,25 +38,24 @@ func (s shop) look(r *http.Request) (told, error) {
 	if own, err = s.store.readOffer(r.Context(), id); err != nil {
 		return told{}, err
 	}
-	result := told{State: state, Order: id, Duplicates: own.Duplicates}
+	result := told{State: state, Duplicates: own.Duplicates}
+	if own.State != "" || state != "" {
+		result.Order = id
+	}
 	switch {
 	case own.State == shipped:
 		result.State = "shipped"
 	case own.State == soldOut && state == "returned":
 		result.State = "refunded"
-	case own.State == soldOut && (state == "returning" || state == ""):
+	case own.State == soldOut && (state == "returning" || state == "closed" || state == ""):
 		result.State = "refunding"
 	case payonceErr != nil:
 		return told{}, payonceErr
-	case state == "closed":
-		result.Order = ""
 	case state != "":
-	case own.State == "" && own.Stock == 0:
-		result.State, result.Order = "unavailable", ""
-	case shown != "" && shown != order.OpenCharge:
-		result.State, result.Order = "failed", ""
-	default:
-		result.Order = ""
+	case own.Stock == 0:
+		result.State = "unavailable"
+	case charge != "" && charge != order.OpenCharge:
+		result.State = "failed"
 	}
 	return result, nil
 }

@@ -34,7 +34,7 @@ func (s shop) sync(ctx context.Context, orderID string) (payment, error) {
 	case err != nil:
 		return order, fmt.Errorf("read order %q: %w", orderID, err)
 	case order.Deliverable == nil:
-		return order, errors.New("the order has no field deliverable: the shop needs payonce 0.8.0 or newer")
+		return order, errors.New("the order has no field deliverable: is PAYONCE_URL the address of payonce?")
 	case !*order.Deliverable:
 		return order, nil
 	}

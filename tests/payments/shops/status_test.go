@@ -56,7 +56,7 @@ func (w *world) payAfterCancel(t *testing.T) {
 			requireTally(tally{}, b)
 			continue
 		}
-		requireState("waiting", b)
+		requireState("closed", b)
 		b.tryToPay(b.offer)
 		w.await("the refund", func() bool {
 			w.settle()
