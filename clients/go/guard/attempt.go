@@ -85,6 +85,10 @@ func (a *attempt) readDeclared() Result {
 // isSuccess reports whether the response counts as a success, so that the guard should try to commit. For a request
 // with a key, the guard's SQL can still prevent the commit, for example if another attempt has taken over the key.
 func isSuccess(result Result, status int) bool {
-	return result == Success ||
-		result == ByStatus && status < http.StatusBadRequest && status != http.StatusTemporaryRedirect && status != http.StatusPermanentRedirect
+	return result == Success || result == ByStatus && status < http.StatusBadRequest && !repeatsRequest(status)
+}
+
+// repeatsRequest reports whether a status makes the client send its request again, to another address.
+func repeatsRequest(status int) bool {
+	return status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
 }

@@ -116,20 +116,11 @@ func (g *Guard) call(ctx context.Context, timeout time.Duration, query statement
 			sent++
 		}
 		if conn.Conn().IsClosed() && ctx.Err() == nil {
-			g.resetPool()
+			g.claims.Reset() // The idle connections probably were lost too, and the pool does not ping them.
 		}
 		return err
 	})
 	return sent, err
-}
-
-// resetPool closes the guard's connections after one was lost. The idle ones probably were lost too, and the pool does
-// not ping them before use. The exception is a guard that Legacy created (g.transactions is nil). There, g.claims is
-// the application's pool, which the guard must not reset.
-func (g *Guard) resetPool() {
-	if g.transactions != nil {
-		g.claims.Reset()
-	}
 }
 
 // call works like Guard.call, but uses the pool on which this attempt claimed its key.
@@ -156,19 +147,20 @@ func (a *attempt) describeKey(name string, ok *bool, more ...any) statement {
 }
 
 func (a *attempt) tryCall(ctx context.Context, timeout time.Duration, name string, more ...any) {
+	isSilent := func(err error) bool { return errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errPoolFull) }
 	// Split a long wait into several tries. Otherwise dead connections could fill the pool for all that time.
 	if err := retry(ctx, timeout, func(ctx context.Context) error {
 		g := a.route.guard
 		err := catchPanic(func() error {
 			return a.call(ctx, max(finishTimeout, g.limitClaim()), a.describeKey(name, new(bool), more...))
 		})
-		if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errPoolFull) && ctx.Err() == nil {
-			g.resetPool()
+		if isSilent(err) && ctx.Err() == nil && g.unusable == nil {
+			g.claims.Reset()
 		}
 		return err
 	}); err != nil {
 		slog.WarnContext(ctx, "payonce: could not update an idempotency key", "statement", name, "error", err)
-		if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errPoolFull) {
+		if isSilent(err) {
 			a.route.guard.followPrimary() //nolint:contextcheck // The next renewal must not take another dead connection.
 		}
 	}

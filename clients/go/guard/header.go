@@ -9,8 +9,7 @@ import (
 
 // bytesMark is the prefix of a stored header value that is encoded byte by byte, usually because it is not valid
 // UTF-8. Each byte becomes the character with the same number: 0xE9 becomes U+00E9. A stored value without the prefix
-// is plain UTF-8, as in rows from earlier versions. The prefix is a Unicode noncharacter, so ordinary text does not
-// contain it.
+// is plain UTF-8. The prefix is a Unicode noncharacter, so ordinary text does not contain it.
 const bytesMark = "\uFDD0"
 
 // encodeHeaderValue converts a header's bytes to text that PostgreSQL can store in JSON.

@@ -26,6 +26,9 @@ var (
 var errOuterTransaction = errors.New("payonce: the function of Run cannot use a transaction that began before it, " +
 	"whose rollback would lose rows that the stored result reports; use the function's own context and claim")
 
+var errLostWrites = fmt.Errorf("%w: the rollback of a nested transaction also undid a write that ran beside it; "+
+	"move that write after the rollback, or outside the route's transaction", pgx.ErrTxCommitRollback)
+
 // level is one nesting level of the handler's transaction: either the route's transaction itself, or a transaction
 // nested in it. Each pgxTx and SQLTx wraps a level.
 type level struct {
@@ -44,10 +47,12 @@ type level struct {
 	// COMMIT fail. Rolling back to the savepoint removes a seal that was set after the savepoint, so undoWrites
 	// restores tx.isSealed from this field.
 	wasSealed bool
-	// root is the outermost nested transaction that contains this level. It may be this level itself.
-	root *level
-	// hasOtherWrites means that code outside this nested transaction has written while it was open.
-	hasOtherWrites bool
+	// parent is the level in which this one began. root is the outermost nested transaction that contains this level,
+	// and may be this level itself.
+	parent, root *level
+	// otherWrites counts the writes that code outside this root has made while it was open. earlierWrites is the root's
+	// count from when this level began.
+	otherWrites, earlierWrites int
 }
 
 // use runs one database call of the handler, unless the transaction has ended. text is the call's SQL, or "" if that is
@@ -72,7 +77,7 @@ func (l *level) use(ctx context.Context, text string, call func() error) error {
 	l.tx.used = true
 	for open := range l.tx.openLevels {
 		if open != l.root && (text == "" || writeStatement.MatchString(text)) {
-			open.hasOtherWrites = true
+			open.otherWrites++
 		}
 	}
 	if err := l.tx.prepareFor(ctx, text); err != nil {
@@ -156,7 +161,8 @@ func (l *level) addLevel(ctx context.Context, endTurn func()) (inner *level, err
 		return nil, l.refuse(ctx)
 	}
 	inner, t.used = &level{tx: t, errDone: l.errDone, nested: true, restarts: t.restarts, wasSealed: t.isSealed}, true
-	inner.root = cmp.Or(l.root, inner)
+	inner.parent, inner.root = l, cmp.Or(l.root, inner)
+	inner.earlierWrites = inner.root.otherWrites
 	if err = cmp.Or(ctx.Err(), l.awaitResults(ctx)); err == nil && t.hasWork {
 		t.savepoints++
 		inner.savepoint = fmt.Sprint("payonce_", t.savepoints)
@@ -195,10 +201,7 @@ func (l *level) keepWrites(ctx context.Context) error {
 }
 
 func (l *level) undoWrites(ctx context.Context) error {
-	if l.hasOtherWrites {
-		slog.ErrorContext(ctx, "payonce: the rollback of a nested transaction also discards a write that ran beside it, because both share one connection; "+
-			"move that write after the rollback, or outside the route's transaction")
-	}
+	l.tx.hasLostWrites = l.tx.hasLostWrites || l.nested && l.root.otherWrites > l.earlierWrites
 	if l.savepoint != "" {
 		l.tx.isSealed = l.wasSealed
 		return cmp.Or(l.tx.command(ctx, "ROLLBACK TO "+l.savepoint+"; RELEASE "+l.savepoint), l.tx.sealIfExposed(ctx))
@@ -206,6 +209,9 @@ func (l *level) undoWrites(ctx context.Context) error {
 	if !l.nested {
 		l.tx.closeResults()
 		l.tx.rolledBack = true
+	}
+	for outer := l.parent; outer != nil; outer = outer.parent { // They had no work yet, so they go on.
+		outer.restarts++
 	}
 	return l.tx.restart(ctx)
 }

@@ -1,19 +1,28 @@
 package guard
 
 import (
-	"net/http"
-	"path"
+	"regexp"
+	"runtime"
 	"strings"
 )
 
-// isHandlersRedirect reports whether a response is a 307 or 308 of a handler that has run. The other kind comes from a
-// router inside the guard. It only corrects the spelling of the request's path, as by adding a slash, and the client
-// must be able to use its key at the new path.
-func (a *Attempt) isHandlersRedirect(response Response) bool {
-	if response.Status != http.StatusTemporaryRedirect && response.Status != http.StatusPermanentRedirect {
-		return false
+// routerCalls matches the calls with which a router corrects a request's path, innermost first. The routers are
+// net/http's, Gin, httprouter, and Echo's middleware for trailing slashes.
+var routerCalls = regexp.MustCompile(`\(\*redirectHandler\)\.ServeHTTP net/http\.\(\*ServeMux\)` +
+	`|gin-gonic/gin\.redirectRequest ` +
+	`|\.Redirect \S*(httprouter\.\(\*Router\)|\.(Add|Remove)TrailingSlash(With)?Config)`)
+
+// isCalledByRouter reports whether the redirect that is being written comes from a router inside the guard. No handler
+// has then run, so the client may use its key at the new path. Only the caller shows this, because a handler that has
+// charged may send the very same response.
+func isCalledByRouter() bool {
+	var callers [64]uintptr
+	var names strings.Builder
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
+	for hasMore := true; hasMore; {
+		var frame runtime.Frame
+		frame, hasMore = frames.Next()
+		names.WriteString(frame.Function + " ")
 	}
-	target, err := a.url.Parse(response.Header.Get("Location"))
-	return err != nil || target.Host != "" && target.Host != a.incoming.Host || target.RawQuery != a.url.RawQuery ||
-		target.Path == a.url.Path || !strings.EqualFold(path.Clean(target.Path), path.Clean(a.url.Path))
+	return routerCalls.MatchString(names.String())
 }

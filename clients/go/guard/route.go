@@ -83,8 +83,8 @@ func (g *Guard) newRoute(defaultTTL time.Duration, learned *memory, options []Op
 		return nil, errors.New("TenantSchema needs a route with a transaction")
 	case s.connect != nil && goroutine.Unsupported != nil:
 		return nil, goroutine.Unsupported
-	case s.db != nil && errNoRowsField != nil:
-		return nil, errNoRowsField
+	case s.db != nil:
+		return s, errors.Join(errNoRowsField, errNoCauseField, s.invalid)
 	}
 	return s, s.invalid
 }
@@ -119,7 +119,7 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 		outer.Release()
 		panic("payonce: this request is guarded twice")
 	}
-	a := &Attempt{recorder: recorder{w: w, header: w.Header().Clone()}, incoming: r, url: *r.URL, ctx: ctx}
+	a := &Attempt{recorder: recorder{w: w, header: w.Header().Clone()}, incoming: r, ctx: ctx}
 	a.route, a.request, a.label = s, read, slog.String("path", r.URL.Path)
 	a.claim = Claim{Key: read.key, attempt: &a.attempt, Scope: scope}
 	if s.connect == nil {

@@ -3,9 +3,10 @@ package guard
 import (
 	"context"
 	"database/sql"
-	"errors"
+	"fmt"
 	"reflect"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/payonce/payonce/clients/go/internal/goroutine"
@@ -14,18 +15,32 @@ import (
 // readerTimeout is how long the end of a transaction waits for rows that another goroutine is reading.
 const readerTimeout = 2 * time.Second
 
-// rowsField is the private field of sql.Row with its rows, because a Row does not tell whether they are open.
-var rowsField, errNoRowsField = findRowsField(reflect.TypeFor[sql.Row]())
+// These are private fields of database/sql. A Row does not tell whether its rows are open. And Rows can be given an
+// error only through their context, whose cancellation may cost the connection.
+var (
+	rowsField, errNoRowsField   = findField[sql.Row, *sql.Rows]("rows")
+	causeField, errNoCauseField = findField[sql.Rows, atomic.Pointer[error]]("contextDone")
+)
 
-func findRowsField(row reflect.Type) ([]int, error) {
-	if field, ok := row.FieldByName("rows"); ok && field.Type == reflect.TypeFor[*sql.Rows]() {
+func findField[Owner, Field any](name string) ([]int, error) {
+	owner := reflect.TypeFor[Owner]()
+	if field, ok := owner.FieldByName(name); ok && field.Type == reflect.TypeFor[Field]() {
 		return field.Index, nil
 	}
-	return nil, errors.New("transactions with database/sql do not support this version of Go: sql.Row has changed")
+	return nil, fmt.Errorf("transactions with database/sql do not support this version of Go: %s has changed", owner)
 }
 
 func findRows(row *sql.Row) *sql.Rows {
 	return (*sql.Rows)(reflect.ValueOf(row).Elem().FieldByIndex(rowsField).UnsafePointer())
+}
+
+// closeWithError closes rows as if their context had been cancelled. Close alone would look like their end to a reader.
+func closeWithError(rows *sql.Rows) error {
+	if cause := context.Canceled; isOpen(rows) {
+		field := reflect.ValueOf(rows).Elem().FieldByIndex(causeField).Addr()
+		(*atomic.Pointer[error])(field.UnsafePointer()).CompareAndSwap(nil, &cause)
+	}
+	return rows.Close()
 }
 
 func isOpen(rows *sql.Rows) bool {
@@ -37,10 +52,10 @@ func isOpen(rows *sql.Rows) bool {
 // query returns nil if it fails.
 func (t *transaction) trackRows(ctx context.Context, query func(context.Context) *sql.Rows) {
 	t.mayBeBusy = true
-	// Once the handler has returned, nobody reads the rows of its own goroutine.
+	// The commit does not wait for the rows of the handler's own goroutine, because they are usually just left open.
 	if slices.ContainsFunc(goroutine.ListMarks[*Claim](), func(claim *Claim) bool { return claim.attempt.tx == t }) {
 		if rows := query(ctx); rows != nil { //nolint:rowserrcheck // their reader does
-			t.closers = append(t.closers, rows.Close)
+			t.closers = append(t.closers, func() error { return closeWithError(rows) })
 		}
 		return
 	}
@@ -50,7 +65,7 @@ func (t *transaction) trackRows(ctx context.Context, query func(context.Context)
 		cancel()
 		return
 	}
-	// Close would look like the end of the rows to their reader. A cancellation closes them with an error.
+	// A cancellation also stops a slow query, which Close would read to its end.
 	t.closers = append(t.closers, func() error {
 		for cancel(); isOpen(rows); {
 			time.Sleep(time.Millisecond)

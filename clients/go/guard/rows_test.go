@@ -2,15 +2,15 @@ package guard
 
 import (
 	"database/sql"
-	"reflect"
+	"errors"
 	"testing"
 )
 
 func TestRenamedFieldOfRowIsRefused(t *testing.T) {
-	if errNoRowsField != nil {
-		t.Error(errNoRowsField)
+	if err := errors.Join(errNoRowsField, errNoCauseField); err != nil {
+		t.Error(err)
 	}
-	if _, err := findRowsField(reflect.TypeFor[struct{ Result *sql.Rows }]()); err == nil {
+	if _, err := findField[struct{ Result *sql.Rows }, *sql.Rows]("rows"); err == nil {
 		t.Error("a Row without the field was accepted")
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"time"
 )
 
@@ -18,8 +17,6 @@ type Attempt struct {
 	recorder
 	attempt
 	incoming *http.Request
-	// url is a copy of the request's, because a router may change that before it redirects.
-	url url.URL
 	// ctx has the values of the request's context, but is not cancelled with it.
 	ctx context.Context
 
@@ -31,6 +28,8 @@ type Attempt struct {
 	// first is how the handler's response began. isReplaced means that a second one has replaced it before End.
 	first      head
 	isReplaced bool
+	// isHandlersRedirect means that the response is a 307 or 308 that no router has written.
+	isHandlersRedirect bool
 
 	// marker is the innermost StoreResponses of a route without a transaction. Only under guardtest can it be missing.
 	marker *marker
@@ -47,12 +46,17 @@ func (a *Attempt) WriteHeader(status int) {
 	isOpen := a.route.connect == nil && a.status != 0 && a.status < http.StatusBadRequest && !a.isReplaced
 	if next := readHead(status, a.header); a.status == 0 {
 		a.first = next
+		a.isHandlersRedirect = repeatsRequest(status) && !isCalledByRouter()
 	} else if isOpen && next.replaces(a.first) {
 		a.status, a.body, a.isReplaced = 0, nil, true
 		a.header.Del("Content-Length")
 	}
 	a.recorder.WriteHeader(status)
 }
+
+// NoteReplaced records that a failure has replaced a successful status which the framework had not yet written. That
+// has the same effect on the key as a second WriteHeader.
+func (a *Attempt) NoteReplaced() { a.isReplaced = a.route.connect == nil }
 
 // Run calls the handler with a request that carries the claim, and returns its error. After an
 // error or a panic, the framework's error handler may still write a response before End. Either one cancels a success
@@ -101,7 +105,7 @@ func (a *Attempt) End() {
 		a.body = nil // It is the rest of the replaced response's compressed stream.
 	}
 	response, result := a.Response(), a.classify()
-	if result == ByStatus && a.isHandlersRedirect(response) {
+	if result == ByStatus && a.isHandlersRedirect {
 		result = Success
 	}
 	var instead *outcome

@@ -69,6 +69,8 @@ type transaction struct {
 	// method.
 	used, isUndone, rolledBack, detached bool
 	savepoints, restarts                 int
+	// hasLostWrites means that a nested rollback has undone writes that were not its own, so nothing may commit.
+	hasLostWrites bool
 	// While a nested transaction is open, the handler's other goroutines must wait (see turns). openLevels maps each
 	// open nested transaction to the function that lets those goroutines continue. It includes only transactions that
 	// are nested directly in the route's transaction.
@@ -206,6 +208,9 @@ func (t *transaction) commit(ctx context.Context, last ...statement) error {
 func (t *transaction) sendUnsealed(ctx context.Context, staysOpen bool, batch ...statement) error {
 	if t.rolledBack || t.isUndone {
 		return pgx.ErrTxCommitRollback
+	}
+	if t.hasLostWrites {
+		return errLostWrites
 	}
 	if err := t.prepareFor(ctx, ""); err != nil {
 		return err

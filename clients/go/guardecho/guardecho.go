@@ -60,11 +60,17 @@ func Middleware(g *guard.Guard, scope func(echo.Context) string, options ...guar
 			}()
 			defer c.SetResponse(response)
 			defer c.SetRequest(request)
-			c.SetResponse(echo.NewResponse(attempt, c.Echo()))
+			watch := &repeatWatch{Logger: c.Echo().Logger}
+			inner := echo.NewResponse(attempt, &echo.Echo{Logger: watch})
+			c.SetResponse(inner)
 			err := attempt.Run(func(r *http.Request) error {
 				c.SetRequest(r)
 				return next(c)
 			})
+			// Echo drops a second status, with which middleware after the guard may report a failed commit.
+			if watch.isRepeated || inner.Committed && inner.Status > attempt.Response().Status {
+				attempt.WriteHeader(http.StatusInternalServerError)
+			}
 			if err != nil && attempt.Response().Status == 0 {
 				c.Error(err)
 				if attempt.Response().Status == 0 {
@@ -75,4 +81,15 @@ func Middleware(g *guard.Guard, scope func(echo.Context) string, options ...guar
 			return err
 		}
 	}
+}
+
+// repeatWatch is the logger of an echo.Response, which logs nothing but a second call of WriteHeader.
+type repeatWatch struct {
+	echo.Logger
+	isRepeated bool
+}
+
+func (w *repeatWatch) Warn(message ...any) {
+	w.isRepeated = true
+	w.Logger.Warn(message...)
 }

@@ -6,6 +6,8 @@
 package guardecho5
 
 import (
+	"context"
+	"log/slog"
 	"net/http"
 
 	"github.com/labstack/echo/v5"
@@ -60,11 +62,17 @@ func Middleware(g *guard.Guard, scope func(*echo.Context) string, options ...gua
 			}()
 			defer c.SetResponse(response)
 			defer c.SetRequest(request)
-			c.SetResponse(echo.NewResponse(attempt, c.Logger()))
+			watch := &repeatWatch{Handler: c.Logger().Handler()}
+			inner := echo.NewResponse(attempt, slog.New(watch))
+			c.SetResponse(inner)
 			err := attempt.Run(func(r *http.Request) error {
 				c.SetRequest(r)
 				return next(c)
 			})
+			// Echo drops a second status, with which middleware after the guard may report a failed commit.
+			if watch.isRepeated || inner.Committed && inner.Status > attempt.Response().Status {
+				attempt.WriteHeader(http.StatusInternalServerError)
+			}
 			if err != nil && attempt.Response().Status == 0 {
 				c.Echo().HTTPErrorHandler(c, err)
 				if attempt.Response().Status == 0 {
@@ -75,4 +83,15 @@ func Middleware(g *guard.Guard, scope func(*echo.Context) string, options ...gua
 			return err
 		}
 	}
+}
+
+// repeatWatch handles the log of an echo.Response, which logs nothing but a second call of WriteHeader.
+type repeatWatch struct {
+	slog.Handler
+	isRepeated bool
+}
+
+func (w *repeatWatch) Enabled(ctx context.Context, level slog.Level) bool {
+	w.isRepeated = true
+	return w.Handler.Enabled(ctx, level)
 }

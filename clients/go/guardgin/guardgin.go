@@ -95,7 +95,7 @@ func Middleware(g *guard.Guard, scope func(*gin.Context) string, options ...guar
 			defer func() {
 				c.Request = request
 				if !succeeded && w.status < http.StatusBadRequest {
-					w.status = 0
+					w.setStatus(0)
 				}
 			}()
 			c.Request = r
@@ -157,8 +157,17 @@ func (w *writer) WriteHeader(status int) {
 	if w.Written() {
 		w.attempt.WriteHeader(status)
 	} else if status >= http.StatusOK {
-		w.status = status
+		w.setStatus(status)
 	}
+}
+
+// setStatus changes the status that is not yet written. 0 takes it back, after an error.
+func (w *writer) setStatus(status int) {
+	isSuccess := func(status int) bool { return status != 0 && status < http.StatusBadRequest }
+	if !w.Written() && isSuccess(w.status) && !isSuccess(status) {
+		w.attempt.NoteReplaced()
+	}
+	w.status = status
 }
 
 func (w *writer) Status() int {

@@ -248,6 +248,22 @@ func TestRowsThatTheCommitClosesReportAnError(t *testing.T) {
 	}
 }
 
+func TestRowsThatTheHandlerHandsOnReportAnError(t *testing.T) {
+	for name, open := range openers {
+		run(t, name, func(f *fixture) {
+			var read func() error
+			f.expect(f.serve(func(ctx context.Context) error {
+				f.insert(ctx)
+				read = open(ctx, guard.FromContext(ctx).SQL, f.key)
+				return nil
+			}, guard.JoinDB(f.db)), 1, "201")
+			if err := read(); !errors.Is(err, context.Canceled) {
+				f.t.Errorf("the later reader got %v", err)
+			}
+		})
+	}
+}
+
 func TestCommitDoesNotWaitForTheHandlersOwnRows(t *testing.T) {
 	f := newFixture(t)
 	log := f.captureLog()

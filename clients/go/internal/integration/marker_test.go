@@ -3,6 +3,7 @@ package integration
 import (
 	"compress/gzip"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -272,22 +273,89 @@ func TestRedirects(t *testing.T) {
 			})
 		}
 	}
-	run(t, "a router's slash", func(f *fixture) {
-		router := gin.New()
-		router.POST("/orders/", gin.WrapF(f.charge))
-		server := httptest.NewServer(f.wrap(router.ServeHTTP))
-		defer server.Close()
-		request := must(http.NewRequestWithContext(f.t.Context(), http.MethodPost, server.URL+"/orders", nil))
-		request.Header.Set("Idempotency-Key", f.key)
-		response, err := server.Client().Do(request)
-		if err != nil {
-			f.t.Fatal(err)
+}
+
+// The guard is around a whole router. Its redirect frees the key, but the same redirect of a handler does not.
+func TestSlashRedirects(t *testing.T) {
+	gin.SetMode(gin.ReleaseMode)
+	post := func(f *fixture, handler http.Handler, path string) int {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(f.t.Context(), http.MethodPost, path, nil)
+		r.Header.Set("Idempotency-Key", f.key)
+		handler.ServeHTTP(w, r)
+		return w.Code
+	}
+	for name, route := range map[string]func(string, http.HandlerFunc) http.Handler{
+		"net/http": func(path string, handler http.HandlerFunc) http.Handler {
+			mux := http.NewServeMux()
+			mux.Handle(path, handler)
+			mux.Handle("/moved", http.RedirectHandler("/orders/", http.StatusTemporaryRedirect))
+			return mux
+		},
+		"Gin": func(path string, handler http.HandlerFunc) http.Handler {
+			router := gin.New()
+			router.POST(path, gin.WrapF(handler))
+			return router
+		},
+	} {
+		expect := func(f *fixture, router http.Handler, paths []string, want ...int) {
+			for i, path := range paths {
+				if got := post(f, f.wrap(router.ServeHTTP), path); got != want[i] {
+					f.t.Errorf("request %d, to %s, got %d, want %d", i+1, path, got, want[i])
+				}
+			}
+			f.expect(nil, 1)
 		}
-		if f.check(response.Body.Close()); response.StatusCode != http.StatusCreated {
-			f.t.Errorf("got %s", response.Status)
+		run(t, name+"/router", func(f *fixture) {
+			first := "/orders"
+			if name == "net/http" { // Before Go 1.26, its own slash redirect is a 301.
+				first = "/moved"
+			}
+			expect(f, route("/orders/", f.charge), []string{first, "/orders/", "/orders/"}, 307, 201, 201)
+		})
+		run(t, name+"/handler", func(f *fixture) {
+			expect(f, route("/orders", func(w http.ResponseWriter, r *http.Request) {
+				f.administer(insertOrder, f.key)
+				http.Redirect(w, r, "/orders/", http.StatusTemporaryRedirect)
+			}), []string{"/orders", "/orders", "/orders/"}, 307, 307, 422)
+		})
+	}
+}
+
+// Middleware after the guard responds again, as after a failed commit.
+func TestSecondResponseInAFrameworkLeavesTheKeyInDoubt(t *testing.T) {
+	gin.SetMode(gin.ReleaseMode)
+	for name, fail := range map[string]gin.HandlerFunc{
+		"JSON":   func(c *gin.Context) { c.JSON(http.StatusTooManyRequests, gin.H{}) },
+		"status": func(c *gin.Context) { c.AbortWithStatus(http.StatusTooManyRequests) },
+	} {
+		for kind, respond := range map[string]gin.HandlerFunc{
+			"written":   func(c *gin.Context) { c.JSON(http.StatusCreated, gin.H{}) },
+			"unwritten": func(c *gin.Context) { c.Status(http.StatusNoContent) },
+		} {
+			run(t, "Gin/"+name+"/"+kind, func(f *fixture) {
+				router, scope := gin.New(), func(*gin.Context) string { return "alice" }
+				router.POST("/", guardgin.StoreResponses, guardgin.Middleware(f.guard, scope),
+					func(c *gin.Context) { c.Next(); fail(c) },
+					func(*gin.Context) { f.administer(insertOrder, f.key) }, respond)
+				f.expect(router, 1, "429", inDoubt)
+			})
 		}
-		f.expect(nil, 1)
-	})
+	}
+	for name, fail := range map[string]echo.HandlerFunc{
+		"JSON":   func(c echo.Context) error { return c.JSON(http.StatusTooManyRequests, "later") },
+		"text":   func(c echo.Context) error { return c.String(http.StatusUnauthorized, "later") },
+		"status": func(c echo.Context) error { return c.NoContent(http.StatusConflict) },
+	} {
+		run(t, "Echo/"+name, func(f *fixture) {
+			e, scope := echo.New(), func(echo.Context) string { return "alice" }
+			e.Logger.SetOutput(io.Discard)
+			e.POST("/", echo.WrapHandler(http.HandlerFunc(f.charge)), guardecho.StoreResponses,
+				guardecho.Middleware(f.guard, scope), func(next echo.HandlerFunc) echo.HandlerFunc {
+					return func(c echo.Context) error { return errors.Join(next(c), fail(c)) }
+				})
+			f.expect(e, 1, "500", inDoubt)
+		})
+	}
 }
 
 func TestOnceLastsThreeYearsByDefault(t *testing.T) {

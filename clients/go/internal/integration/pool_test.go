@@ -74,23 +74,25 @@ func TestUnendedTransactionIsLogged(t *testing.T) {
 	f.expectLog(log, 1, "neither committed nor rolled back")
 }
 
-func TestWriteThatAnotherRollbackDiscardsIsLogged(t *testing.T) {
+func TestWriteThatAnotherRollbackDiscardsFailsTheRequest(t *testing.T) {
 	forEachLayer(t, func(f *fixture, open func(int, ...string) layer) {
 		db, log := open(1), f.captureLog()
-		f.expect(f.serve(func(ctx context.Context) error {
-			for _, beside := range []func() error{
-				func() error { return db.run(ctx)("SELECT FROM orders WHERE false FOR UPDATE") },
-				func() error { return db.run(ctx)(f.writeOrder()) },
-				func() error { return db.transact(ctx, func(run runner) error { return run(f.writeOrder()) }) },
-			} {
+		expect := func(summary string, beside func(context.Context) error) {
+			f.key = newName()
+			f.expect(f.serve(func(ctx context.Context) error {
 				f.expectError(db.transact(ctx, func(run runner) error {
-					f.check(errors.Join(run(f.writeOrder()), beside()))
+					f.check(errors.Join(run(f.writeOrder()), beside(ctx)))
 					return errDeclined
 				}), errDeclined.Error())
-			}
-			return nil
-		}, db.join), 0, "201")
-		f.expectLog(log, 2, "also discards a write")
+				return nil
+			}, db.join), 0, summary)
+		}
+		expect("201", func(ctx context.Context) error { return db.run(ctx)("SELECT FROM orders WHERE false FOR UPDATE") })
+		expect("500 internal_error", func(ctx context.Context) error { return db.run(ctx)(f.writeOrder()) })
+		expect("500 internal_error", func(ctx context.Context) error {
+			return db.transact(ctx, func(run runner) error { return run(f.writeOrder()) })
+		})
+		f.expectLog(log, 2, "also undid a write")
 	})
 }
 

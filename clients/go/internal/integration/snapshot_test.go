@@ -187,16 +187,17 @@ func TestUnseenWritesStayInTheTransaction(t *testing.T) {
 		var declines atomic.Bool
 		handler := f.serve(func(ctx context.Context) error {
 			var write func() error
-			_ = db.transact(ctx, func(runner) error {
-				if claim := guard.FromContext(ctx); claim.Tx != nil {
-					conn := claim.Tx.Conn()
-					write = func() error { _, err := conn.Exec(ctx, f.writeOrder()); return err }
-				} else {
-					prepared := must(claim.SQL.PrepareContext(ctx, f.writeOrder()))
-					write = func() error { _, err := prepared.ExecContext(ctx); return err }
-				}
-				return cmp.Or(write(), errDeclined)
-			})
+			if claim := guard.FromContext(ctx); claim.Tx != nil {
+				inner := must(claim.Tx.Begin(ctx))
+				conn := inner.Conn()
+				write = func() error { _, err := conn.Exec(ctx, f.writeOrder()); return err }
+				f.check(errors.Join(write(), inner.Rollback(ctx)))
+			} else {
+				inner := must(claim.SQL.BeginTx(ctx, nil))
+				prepared := must(inner.PrepareContext(ctx, f.writeOrder()))
+				write = func() error { _, err := prepared.ExecContext(ctx); return err }
+				f.check(errors.Join(write(), inner.Rollback()))
+			}
 			f.check(errors.Join(write(), db.run(ctx)("SET LOCAL lock_timeout = 0")))
 			if declines.Load() {
 				return errDeclined

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"testing"
 
@@ -95,6 +96,41 @@ func TestNestedTransactions(t *testing.T) {
 			}, join), 0, "402", "402 replay")
 		})
 	})
+}
+
+// The handler writes through the route's transaction while nested ones are open, and rolls the innermost one back.
+func TestNestedRollbackThatUndoesAnotherWriteFailsTheRequest(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, after int // how many nested transactions begin before the write, and after it
+		orders        int
+		response      string
+	}{
+		"beside one":     {1, 0, 0, "500 internal_error"},
+		"beside two":     {2, 0, 0, "500 internal_error"},
+		"before the one": {0, 1, 1, "201"},
+		"between two":    {1, 1, 1, "201"},
+	} {
+		run(t, name, func(f *fixture) {
+			log := f.captureLog()
+			f.expect(f.serve(func(ctx context.Context) error {
+				open := []pgx.Tx{guard.FromContext(ctx).Tx}
+				begin := func(count int) {
+					for range count {
+						open = slices.Insert(open, 0, must(open[0].Begin(ctx)))
+					}
+				}
+				begin(c.before)
+				f.insert(ctx)
+				begin(c.after)
+				f.check(open[0].Rollback(ctx))
+				for _, tx := range open[1:] {
+					f.check(tx.Commit(ctx))
+				}
+				return nil
+			}, guard.Transaction()), c.orders, c.response)
+			f.expectLog(log, 1-c.orders, "also undid a write that ran beside it")
+		})
+	}
 }
 
 func TestLargeObjects(t *testing.T) {

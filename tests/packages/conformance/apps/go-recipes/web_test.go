@@ -2,11 +2,15 @@ package recipes
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/labstack/echo/v5"
+	"github.com/labstack/echo/v5/middleware"
 	"github.com/stretchr/testify/require"
 	"github.com/swaggo/swag"
 
@@ -113,5 +117,43 @@ func TestEcho5(t *testing.T) {
 		require.Equal(t, []int{status, status}, []int{first.Code, retry.Code})
 		require.Equal(t, status == http.StatusPaymentRequired, retry.Header().Get("Idempotency-Replayed") != "")
 		require.Zero(t, must(must(p.db.ExecContext(t.Context(), "DELETE FROM orders")).RowsAffected()))
+	}
+}
+
+func TestEcho5RedirectsAndSecondResponses(t *testing.T) {
+	p := newProject(t)
+	must(p.db.ExecContext(t.Context(), must(guard.SQL("guard"))))
+	g := must(guard.New(t.Context(), p.url))
+	defer g.Close()
+	g.SetClaimTimeout(time.Minute)
+	thenFail := func(fail echo.HandlerFunc) echo.MiddlewareFunc {
+		return func(next echo.HandlerFunc) echo.HandlerFunc {
+			return func(c *echo.Context) error { return errors.Join(next(c), fail(c)) }
+		}
+	}
+	for key, c := range map[string]struct {
+		inner echo.MiddlewareFunc
+		retry string
+		want  []int // the first status, the retry's, and the handler's runs
+	}{
+		"json": {thenFail(func(c *echo.Context) error { return c.JSON(429, "later") }), "/a", []int{500, 409, 1}},
+		"text": {thenFail(func(c *echo.Context) error { return c.String(401, "later") }), "/a", []int{500, 409, 1}},
+		"slash": {
+			middleware.AddTrailingSlashWithConfig(middleware.AddTrailingSlashConfig{RedirectCode: 308}),
+			"/a/", []int{308, 201, 1},
+		},
+	} {
+		e, runs := echo.New(), 0
+		scope := func(*echo.Context) string { return "alice" }
+		e.Use(guardecho5.StoreResponses, guardecho5.Middleware(g, scope), c.inner)
+		e.POST("/*", func(c *echo.Context) error { runs++; return c.JSON(http.StatusCreated, "paid") })
+		send := func(path string) int {
+			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodPost, path, nil)
+			r.Header.Set("Idempotency-Key", key)
+			e.ServeHTTP(w, r)
+			return w.Code
+		}
+		first, retry := send("/a"), send(c.retry)
+		require.Equal(t, c.want, []int{first, retry, runs}, key)
 	}
 }
