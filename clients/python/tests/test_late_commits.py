@@ -273,6 +273,23 @@ class RedirectTest(MiddlewareCase):
             self.assertIn(f"made its response a {status}", "".join(logs.output))
             self.assertEqual(self.mails, [1])
 
+    async def test_starlette_decorator_that_replaces_plain_data_leaves_the_key_in_doubt(self) -> None:
+        for status, retry in ((401, IN_DOUBT), (429, IN_DOUBT), (201, "201 replay")):
+            await self.restart()
+
+            @self.guard.route(scope="shop")
+            async def charge(request: Request) -> dict[str, int]:
+                self.mails.append(1)
+                return {"id": 7}
+
+            async def convert(request: Request, charge: Any = charge, status: int = status) -> Response:
+                result = await charge(request)
+                return result if isinstance(result, Response) else Response(status_code=status)
+
+            self.app.routes.append(Route("/", convert, methods=["POST"]))
+            await self.expect(str(status), retry)
+            self.assertEqual(self.mails, [1])
+
     async def test_status_of_plain_data_is_the_handlers_own(self) -> None:
         def decline(response: Response) -> None:
             response.status_code = 402

@@ -69,6 +69,46 @@ class NinjaTest(test_django.ViewCase):
             self.expect("401", writes=1)
             users.pop()
 
+    def serve_decorated(self, result: object, status: int | None) -> None:
+        """Serves a view whose decorator fails after it with the given status, if there is one."""
+        from ninja import NinjaAPI
+        from ninja.errors import HttpError
+
+        self.key += "-next"
+        api = NinjaAPI(urls_namespace=self.key)
+
+        @test_django.guard.route(scope="shop")
+        def charge(request: HttpRequest) -> object:
+            self.write()
+            return result
+
+        @api.post("/", response={200: dict, 201: dict, 402: dict, 429: dict})
+        def order(request: HttpRequest) -> object:
+            returned = charge(request)
+            if status and returned is result:
+                raise HttpError(status, "the commit failed")
+            return returned
+
+        test_django.urlpatterns[:] = [path("", api.urls)]
+        clear_url_caches()
+
+    def test_decorator_that_replaces_plain_data_leaves_the_key_in_doubt(self) -> None:
+        from ninja import Status
+
+        for result, status in (({"id": 7}, 401), ((201, {}), 429), (Status(201, {}), 409)):
+            self.serve_decorated(result, status)
+            with self.assertLogs("payonce", "ERROR"):
+                self.expect(str(status), "409 outcome_unknown", writes=1)
+
+    def test_status_of_plain_data_is_the_views_own(self) -> None:
+        from ninja import Status
+
+        for result in ((402, {}), Status(402, {})):
+            self.serve_decorated(result, None)
+            self.expect("402", "402 replay", writes=1)
+        self.serve_decorated(Status(429, {}), None)
+        self.expect("429", "429", writes=2)
+
 
 class PooledBackendTest(test_django.ViewCase):
     def test_guard_takes_nothing_from_the_pool(self) -> None:

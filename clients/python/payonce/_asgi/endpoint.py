@@ -170,8 +170,9 @@ class Endpoint:
             attempt.leave_handler(raised=False)
             if isinstance(result, Response):
                 attempt.returned = result.status_code, result.headers.get("location")
-            elif given:
-                attempt.returned = context["response"].status_code or _find_status(request.scope.get("route")), None
+            else:  # Starlette has no status for plain data, which a decorator must convert
+                chosen = context["response"].status_code if given else 200
+                attempt.returned = chosen or _find_status(request.scope.get("route")), None
         if isinstance(result, Response) and result.background not in (None, tasks):
             tasks.tasks, result.background = [result.background], None
         if tasks.tasks:

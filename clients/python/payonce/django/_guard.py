@@ -12,7 +12,7 @@ from typing import Any, TypeVar, cast
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.db import DEFAULT_DB_ALIAS, connections
-from django.http import HttpRequest, HttpResponseBase
+from django.http import HttpRequest
 
 from .._claims.attempt import Attempt
 from .._claims.decorators import Handler, check_handler, name_handler
@@ -35,7 +35,7 @@ from ._database import DjangoDatabase
 from ._exchange import Exchange, body_limits, find_exchange, guards, is_in_transaction, is_under_test, open_exchange
 from ._middleware import get_session_key
 from ._requests import describe_request, read_key, read_note
-from ._responses import convert_response, describe_response
+from ._responses import convert_response, describe_response, read_ending
 
 View = TypeVar("View", bound=Handler)
 _MIDDLEWARE = "payonce.django.Middleware"
@@ -212,8 +212,7 @@ class Guard(Runner):
                 drive(attempt.abort())
                 raise
             attempt.leave_handler(raised=False)
-            if isinstance(response, HttpResponseBase):
-                attempt.returned = response.status_code, response.get("Location")
+            attempt.returned = read_ending(response)
             if exchange.is_direct and drive(attempt.finish(describe_response(response))):
                 raise RuntimeError("the view's transaction did not commit; the logger payonce has the reason")
             return response

@@ -36,6 +36,17 @@ def buffer_response(response: HttpResponseBase) -> Response:
     return Response(response.status_code, join_headers([*response.items(), *cookies]), body)
 
 
+def read_ending(result: Any) -> tuple[int, str | None]:
+    """Returns the status and Location of what a view has returned.
+
+    Plain data is a success, unless it comes with a status, as in Django Ninja's Status(402, data) and (402, data).
+    """
+    if isinstance(result, HttpResponseBase):
+        return result.status_code, result.get("Location")
+    status = result[0] if isinstance(result, tuple) and len(result) == 2 else getattr(result, "status_code", None)
+    return status if isinstance(status, int) else 200, None
+
+
 def describe_response(response: Any) -> Response:
     """Approximates a view's response without rendering it. This is for tests that call a view directly, without the middleware."""
     if not isinstance(response, HttpResponseBase):  # a mock
