@@ -215,7 +215,6 @@ public class IdempotencyGuard implements Filter {
         Exchange exchange = new Exchange(route, request, (HttpServletResponse) out);
         exchange.allowWaiting(new Waiting(waitFor, waiters, maxWaiters));
         exchange.allowHtmlRefusals(htmlRefusals);
-        exchange.expectRouter();
         exchange.attachNote(note == null ? null : () -> note.apply(exchange.request()));
         try {
             if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {
@@ -675,9 +674,22 @@ public class IdempotencyGuard implements Filter {
 
         /** Ignores all further changes. When the guard has responded without running the handler, surrounding code must not alter that response. */
         void detach() {
+            wrapInProxy(false);
+        }
+
+        /** Hides the wrapped response from code that unwraps this one. */
+        private void wrapInProxy(boolean allowsChanges) {
             Object original = getResponse();
-            setResponse((HttpServletResponse) Proxy.newProxyInstance(HttpServletResponse.class.getClassLoader(), new Class<?>[] {HttpServletResponse.class},
-                (proxy, method, arguments) -> method.getReturnType() == void.class ? null : method.invoke(original, arguments)));
+            InvocationHandler passOn = (proxy, method, arguments) -> {
+                try {
+                    boolean isDropped = !allowsChanges && method.getReturnType() == void.class;
+                    return isDropped ? null : method.invoke(original, arguments);
+                } catch (InvocationTargetException e) {
+                    throw e.getCause();
+                }
+            };
+            Class<?> type = HttpServletResponse.class;
+            setResponse((HttpServletResponse) Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, passOn));
         }
 
         void send() throws IOException {
@@ -779,7 +791,9 @@ public class IdempotencyGuard implements Filter {
         @Override
         public PrintWriter getWriter() throws IOException {
             if (writer == null) {
-                setCharacterEncoding(getCharacterEncoding()); // This adds the charset to Content-Type, as the container's own writer does.
+                if (body.size() == 0) { // Otherwise the stream has written the body, and a forward only closes the writer.
+                    setCharacterEncoding(getCharacterEncoding()); // This adds the charset to Content-Type.
+                }
                 writer = new PrintWriter(new OutputStreamWriter(body, getCharacterEncoding()));
             }
             return writer;
@@ -792,8 +806,17 @@ public class IdempotencyGuard implements Filter {
             }
         }
 
+        /**
+         * A forward begins with this call. When it ends, Tomcat 11 unwraps the response, and makes its own drop all further
+         * output, which would include the buffered body. If it cannot find its own, it closes this one's writer instead.
+         */
         @Override
         public void resetBuffer() {
+            wrapInProxy(true);
+            clearBody();
+        }
+
+        private void clearBody() {
             flushBuffer();
             body.reset();
         }
@@ -801,7 +824,7 @@ public class IdempotencyGuard implements Filter {
         @Override
         public void reset() {
             super.reset();
-            resetBuffer();
+            clearBody();
             error = null;
         }
 
@@ -833,7 +856,7 @@ public class IdempotencyGuard implements Filter {
 
         public void sendRedirect(String location, int status, boolean clearBuffer) {
             if (clearBuffer) {
-                resetBuffer();
+                clearBody();
             }
             setStatus(status);
             setHeader("Location", location);
@@ -1757,7 +1780,6 @@ public class IdempotencyGuard implements Filter {
         private Row substitute;
         private boolean threw;
         private boolean htmlRefusals = true;
-        private boolean hasRouter;
 
         public Exchange(Route route, HttpServletRequest request, HttpServletResponse response) {
             this.route = route;
@@ -1795,11 +1817,6 @@ public class IdempotencyGuard implements Filter {
         /** Sets whether a browser's page navigation gets the guard's own errors as an HTML page. The default is true. */
         public void allowHtmlRefusals(boolean allowed) {
             htmlRefusals = allowed;
-        }
-
-        /** Declares that the guarded code may include a router, whose slash redirect must leave the key free. */
-        void expectRouter() {
-            hasRouter = true;
         }
 
         /** Makes {@link #open} store a note with the key. Null means that the route has no note. */
@@ -1972,7 +1989,7 @@ public class IdempotencyGuard implements Filter {
             Result result = running.claim.declared == null ? classify(status, body) : running.claim.declared;
             if (result == null && (status == 307 || status == 308)) {
                 // The guard's SQL would release the key for these statuses, although the handler has run.
-                result = hasRouter && isSlashRedirect() ? Result.NO_EFFECT : Result.SUCCESS;
+                result = Result.SUCCESS;
             }
             String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
             Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
@@ -1981,13 +1998,6 @@ public class IdempotencyGuard implements Filter {
                 return new Attempt.Ending(500, headers, ending.body(), null);
             }
             return ending;
-        }
-
-        /** Returns whether the response redirects to the request's own path, with a final slash added or removed. */
-        private boolean isSlashRedirect() {
-            String path = request.getRequestURI();
-            String target = String.valueOf(buffered.getHeader("Location")).replaceAll("^https?://[^/]*|\\?.*", "");
-            return target.equals(path + "/") || path.equals(target + "/");
         }
 
         private Result classify(int status, byte[] body) {
@@ -3960,6 +3970,7 @@ public class IdempotencyGuard implements Filter {
         private final Queue<HeldSuccess> successes = new ArrayDeque<>(1);
         private volatile BufferedResponse buffer;
         private boolean hasLeft;
+        private volatile boolean wasReset;
 
         ResponseGate(HttpServletResponse response) {
             super(response);
@@ -3986,7 +3997,17 @@ public class IdempotencyGuard implements Filter {
             if (buffer == null) {
                 buffer = new BufferedResponse((HttpServletResponse) getResponse());
                 setResponse(buffer);
+                if (wasReset) {
+                    buffer.resetBuffer();
+                }
             }
+        }
+
+        /** A forward begins with this call, of which a later buffer must learn too. */
+        @Override
+        public void resetBuffer() {
+            wasReset = true;
+            super.resetBuffer();
         }
 
         /** Call this when the chain has returned. */

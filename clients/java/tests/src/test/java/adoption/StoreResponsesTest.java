@@ -3,6 +3,7 @@ package adoption;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.github.payonce.guard.Claim;
 import io.github.payonce.guard.IdempotencyGuard;
 import io.github.payonce.guard.StoreResponses;
 import io.github.payonce.guard.Verdict;
@@ -39,7 +40,8 @@ class StoreResponsesTest extends OnTomcat {
     @CsvSource({
         "/pay, 201, throw, 500", "/pay, 201, sendError, 401", "/pay, 201, sendRedirect, 302",
         "/pay, 303, sendRedirect, 302", "/pay, 307, throw, 500", "/unannotated, 201, throw, 500",
-        "/unannotated, 201, sendError, 401", "/unannotated, 201, sendRedirect, 302"})
+        "/unannotated, 201, sendError, 401", "/unannotated, 201, sendRedirect, 302",
+        "/forward, 201, throw, 500", "/forward, 201, sendError, 401"})
     void leavesTheKeyInDoubtIfAFilterFailsAfterASuccess(String route, int status, String failure, String summary)
             throws Exception {
         Filter failing = runAfterChain(response -> {
@@ -49,7 +51,7 @@ class StoreResponsesTest extends OnTomcat {
                 default -> throw new IllegalStateException("the commit failed");
             }
         });
-        filters = route.equals("/pay") ? List.of(failing) : List.of(failing, newGuard());
+        filters = route.equals("/unannotated") ? List.of(failing, newGuard()) : List.of(failing);
         HttpResponse<byte[]> first = send(newRequest(route + "?status=" + status));
         assertThat(summarize(first)).isEqualTo(summary);
         assertThat(readText(first)).doesNotContain("paid");
@@ -128,19 +130,36 @@ class StoreResponsesTest extends OnTomcat {
         assertThat(CHARGES).hasValue(1);
     }
 
+    /** The guard cannot tell this redirect from that of a servlet which has charged, unless the claim is released. */
     @ParameterizedTest
-    @ValueSource(strings = {"/unannotated", "https://shop.example/unannotated?a=1"})
-    void runsOnceAfterTheSlashRedirectOfARouter(String location) throws Exception {
+    @CsvSource({"false, 308 replay, 422 key_reused", "true, 308, 201"})
+    void storesASlashRedirectUnlessItsClaimIsReleased(boolean releases, String retry, String next) throws Exception {
         filters = List.of(newGuard(), (request, response, chain) -> {
-            if (((HttpServletRequest) request).getRequestURI().endsWith("/")) {
-                ((HttpServletResponse) response).setStatus(308);
-                ((HttpServletResponse) response).setHeader("Location", location);
-            } else {
+            if (!((HttpServletRequest) request).getRequestURI().endsWith("/")) {
                 chain.doFilter(request, response);
+                return;
+            }
+            ((HttpServletResponse) response).setStatus(308);
+            ((HttpServletResponse) response).setHeader("Location", "/unannotated");
+            if (releases) {
+                Claim.of((HttpServletRequest) request).release();
             }
         });
-        assertThat(List.of(send("/unannotated/"), send("/unannotated"), send("/unannotated")))
-            .containsExactly("308", "201", "201 replay");
+        assertThat(List.of(send("/unannotated/"), send("/unannotated/"), send("/unannotated")))
+            .containsExactly("308", retry, next);
+    }
+
+    @ParameterizedTest
+    @ValueSource(ints = {201, 402})
+    void sendsTheBodyOfAServletThatForwards(int status) throws Exception {
+        filters = List.of(newGuard(), (request, response, chain) ->
+            request.getRequestDispatcher("/unannotated").forward(request, response));
+        for (String replayed : List.of("", " replay")) {
+            HttpResponse<byte[]> response = send(newRequest("/?status=" + status).header("Accept", "application/json"));
+            assertThat(summarize(response)).isEqualTo(status + replayed);
+            assertThat(readText(response)).isEqualTo(Shop.RECEIPT);
+            assertThat(response.headers().firstValue("Content-Type")).hasValue("application/json");
+        }
         assertThat(CHARGES).hasValue(1);
     }
 

@@ -8,6 +8,8 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.OutputStreamWriter;
 import java.io.PrintWriter;
+import java.lang.reflect.InvocationHandler;
+import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -36,9 +38,22 @@ final class BufferedResponse extends HttpServletResponseWrapper {
 
     /** Ignores all further changes. When the guard has responded without running the handler, surrounding code must not alter that response. */
     void detach() {
+        wrapInProxy(false);
+    }
+
+    /** Hides the wrapped response from code that unwraps this one. */
+    private void wrapInProxy(boolean allowsChanges) {
         Object original = getResponse();
-        setResponse((HttpServletResponse) Proxy.newProxyInstance(HttpServletResponse.class.getClassLoader(), new Class<?>[] {HttpServletResponse.class},
-            (proxy, method, arguments) -> method.getReturnType() == void.class ? null : method.invoke(original, arguments)));
+        InvocationHandler passOn = (proxy, method, arguments) -> {
+            try {
+                boolean isDropped = !allowsChanges && method.getReturnType() == void.class;
+                return isDropped ? null : method.invoke(original, arguments);
+            } catch (InvocationTargetException e) {
+                throw e.getCause();
+            }
+        };
+        Class<?> type = HttpServletResponse.class;
+        setResponse((HttpServletResponse) Proxy.newProxyInstance(type.getClassLoader(), new Class<?>[] {type}, passOn));
     }
 
     void send() throws IOException {
@@ -140,7 +155,9 @@ final class BufferedResponse extends HttpServletResponseWrapper {
     @Override
     public PrintWriter getWriter() throws IOException {
         if (writer == null) {
-            setCharacterEncoding(getCharacterEncoding()); // This adds the charset to Content-Type, as the container's own writer does.
+            if (body.size() == 0) { // Otherwise the stream has written the body, and a forward only closes the writer.
+                setCharacterEncoding(getCharacterEncoding()); // This adds the charset to Content-Type.
+            }
             writer = new PrintWriter(new OutputStreamWriter(body, getCharacterEncoding()));
         }
         return writer;
@@ -153,8 +170,17 @@ final class BufferedResponse extends HttpServletResponseWrapper {
         }
     }
 
+    /**
+     * A forward begins with this call. When it ends, Tomcat 11 unwraps the response, and makes its own drop all further
+     * output, which would include the buffered body. If it cannot find its own, it closes this one's writer instead.
+     */
     @Override
     public void resetBuffer() {
+        wrapInProxy(true);
+        clearBody();
+    }
+
+    private void clearBody() {
         flushBuffer();
         body.reset();
     }
@@ -162,7 +188,7 @@ final class BufferedResponse extends HttpServletResponseWrapper {
     @Override
     public void reset() {
         super.reset();
-        resetBuffer();
+        clearBody();
         error = null;
     }
 
@@ -194,7 +220,7 @@ final class BufferedResponse extends HttpServletResponseWrapper {
 
     public void sendRedirect(String location, int status, boolean clearBuffer) {
         if (clearBuffer) {
-            resetBuffer();
+            clearBody();
         }
         setStatus(status);
         setHeader("Location", location);

@@ -41,7 +41,6 @@ public final class Exchange {
     private Row substitute;
     private boolean threw;
     private boolean htmlRefusals = true;
-    private boolean hasRouter;
 
     public Exchange(Route route, HttpServletRequest request, HttpServletResponse response) {
         this.route = route;
@@ -79,11 +78,6 @@ public final class Exchange {
     /** Sets whether a browser's page navigation gets the guard's own errors as an HTML page. The default is true. */
     public void allowHtmlRefusals(boolean allowed) {
         htmlRefusals = allowed;
-    }
-
-    /** Declares that the guarded code may include a router, whose slash redirect must leave the key free. */
-    void expectRouter() {
-        hasRouter = true;
     }
 
     /** Makes {@link #open} store a note with the key. Null means that the route has no note. */
@@ -256,7 +250,7 @@ public final class Exchange {
         Result result = running.claim.declared == null ? classify(status, body) : running.claim.declared;
         if (result == null && (status == 307 || status == 308)) {
             // The guard's SQL would release the key for these statuses, although the handler has run.
-            result = hasRouter && isSlashRedirect() ? Result.NO_EFFECT : Result.SUCCESS;
+            result = Result.SUCCESS;
         }
         String headers = Responses.encodeHeaders(buffered.listStoredHeaders(route.store()));
         Attempt.Ending ending = new Attempt.Ending(status, headers, body.length > route.limit() ? null : body, result);
@@ -265,13 +259,6 @@ public final class Exchange {
             return new Attempt.Ending(500, headers, ending.body(), null);
         }
         return ending;
-    }
-
-    /** Returns whether the response redirects to the request's own path, with a final slash added or removed. */
-    private boolean isSlashRedirect() {
-        String path = request.getRequestURI();
-        String target = String.valueOf(buffered.getHeader("Location")).replaceAll("^https?://[^/]*|\\?.*", "");
-        return target.equals(path + "/") || path.equals(target + "/");
     }
 
     private Result classify(int status, byte[] body) {

@@ -131,7 +131,6 @@ public class IdempotencyGuard implements Filter {
         Exchange exchange = new Exchange(route, request, (HttpServletResponse) out);
         exchange.allowWaiting(new Waiting(waitFor, waiters, maxWaiters));
         exchange.allowHtmlRefusals(htmlRefusals);
-        exchange.expectRouter();
         exchange.attachNote(note == null ? null : () -> note.apply(exchange.request()));
         try {
             if (exchange.readBody() && open(exchange, guard, Values.formatScope(owner))) {

@@ -20,6 +20,7 @@ final class ResponseGate extends HttpServletResponseWrapper {
     private final Queue<HeldSuccess> successes = new ArrayDeque<>(1);
     private volatile BufferedResponse buffer;
     private boolean hasLeft;
+    private volatile boolean wasReset;
 
     ResponseGate(HttpServletResponse response) {
         super(response);
@@ -46,7 +47,17 @@ final class ResponseGate extends HttpServletResponseWrapper {
         if (buffer == null) {
             buffer = new BufferedResponse((HttpServletResponse) getResponse());
             setResponse(buffer);
+            if (wasReset) {
+                buffer.resetBuffer();
+            }
         }
+    }
+
+    /** A forward begins with this call, of which a later buffer must learn too. */
+    @Override
+    public void resetBuffer() {
+        wasReset = true;
+        super.resetBuffer();
     }
 
     /** Call this when the chain has returned. */

@@ -11,7 +11,6 @@ final class StoreRegistration extends FilterRegistrationBean<StoreResponses> imp
         super(new StoreResponses());
         setName("payonceStoreResponses");
         setOrder(HIGHEST_PRECEDENCE);
-        // A container ends the response when a forward returns, so a success cannot be held beyond that point.
-        setDispatcherTypes(DispatcherType.REQUEST, DispatcherType.ASYNC, DispatcherType.FORWARD);
+        setDispatcherTypes(DispatcherType.REQUEST, DispatcherType.ASYNC);
     }
 }
