@@ -55,20 +55,16 @@ UPDATE payments.orders AS o
        due_at = CASE WHEN o.due_at > ` + lastExpiry + ` THEN ` + lastExpiry + ` ELSE o.due_at END
  WHERE o.merchant = $1::text AND o.order_id = ANY ($2::text[])`
 
-	// eraseMessages erases the providers' messages of the orders that are erased already. An order with no other
-	// personal data got no journal entry, so the cursor of the retention period counts too.
-	eraseMessages = `DO $do$
-DECLARE
-    v_erased_until timestamptz := (SELECT i.erased_until FROM payments.installation AS i);
-BEGIN
-    UPDATE payments.movements AS m
-       SET failure_message = NULL
-     WHERE m.failure_message IS NOT NULL AND (m.created_at < v_erased_until OR EXISTS (
-               SELECT FROM payments.journal AS j
-                WHERE j.merchant = m.merchant AND j.order_id = m.order_id AND j.event = 'order_erased'
-                  AND j.at >= m.created_at));
-END;
-$do$`
+	// eraseMessages does what an erasure now does to a provider's message. An earlier erasure that found nothing else
+	// left no trace, so any attempt without personal data may belong to an erased order.
+	eraseMessages = `
+UPDATE payments.movements AS m SET failure_message = ''
+ WHERE (m.failure_message <> '' OR m.status IN ('processing', 'pending', 'in_doubt')) IS TRUE
+   AND num_nonnulls(m.metadata, m.subject, m.reason, nullif(m.saved_method, '')) = 0 AND m.next_action = '{}'`
+
+	eraseSecrets = `
+UPDATE payments.movements AS m SET next_action = '{}'
+ WHERE (m.status = 'succeeded' AND m.next_action ? 'client_secret') IS TRUE`
 )
 
 // fillOrders gives every order its lane and its value of uneventful, and brings its expiry into range. It commits in

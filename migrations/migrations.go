@@ -246,7 +246,7 @@ func (m Migrator) apply(ctx context.Context, tables, functions fs.FS, revision i
 	}
 	return before, m.transact(ctx, func() error {
 		const finish = "UPDATE " + VersionTable + " SET is_filled = true"
-		return execAll(ctx, m.Conn, "SET LOCAL statement_timeout = 0", eraseMessages, finish)
+		return execAll(ctx, m.Conn, "SET LOCAL statement_timeout = 0", eraseMessages, eraseSecrets, finish)
 	})
 }
 

@@ -55,9 +55,6 @@ func (s *Service) logReport(ctx context.Context, m Movement, operation string, r
 	if result.RequestID != "" {
 		fields = append(fields, "provider_request_id", result.RequestID)
 	}
-	if result.Message != "" && result.charge.MerchantFault { // Any other message may quote the buyer's data.
-		fields = append(fields, "provider_message", fmt.Sprintf("%.300s", result.Message))
-	}
 	level := slog.LevelInfo
 	if result.charge.MerchantFault || result.HasWrongSignature() {
 		level, fields = slog.LevelError, append(fields, "account", m.Account)

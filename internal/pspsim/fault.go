@@ -41,9 +41,9 @@ type Fault struct {
 	//   - pending accepts a refund without completing it.
 	//   - undelivered takes a refund from the merchant without delivering it to the buyer.
 	Fault string `json:"fault"`
-	// Code is the provider's error code for a decline. If it is empty, the provider's usual code is used.
+	// Code is the provider's error code for decline or error_before. If it is empty, the usual code is used.
 	Code string `json:"code,omitempty"`
-	// Message replaces the usual text of a decline that has a Code. Param is the parameter that Stripe then blames.
+	// Message replaces the usual text of a fault that has a Code. Param is the parameter that Stripe then blames.
 	Message string `json:"message,omitempty"`
 	Param   string `json:"param,omitempty"`
 	// Times is the number of calls that the fault affects. Zero means one.
@@ -237,6 +237,9 @@ func (s *Simulator) perform(c call) (a answer, cut bool) {
 		case <-s.hurried.Done():
 		}
 	case errorBefore:
+		if fault.Code != "" && c.rejected != nil {
+			return c.rejected(fault), false
+		}
 		return c.systemError(), false
 	case lowBalance:
 		if c.lowBalance != nil {

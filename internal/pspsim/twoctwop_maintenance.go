@@ -1,6 +1,7 @@
 package pspsim
 
 import (
+	"cmp"
 	"encoding/xml"
 	"errors"
 	"fmt"
@@ -123,7 +124,7 @@ func (a *twoctwopAPI) maintain(w http.ResponseWriter, r *http.Request) {
 	a.respond(w, r, call{
 		provider: twoctwopName, op: op, payment: action.InvoiceNo, systemError: a.result(action, "99", "Unable to complete the request."),
 		refused:  a.result(action, "44", "Refund rejected."),
-		rejected: func(f Fault) answer { return a.result(action, f.Code, "Request rejected.")() },
+		rejected: func(f Fault) answer { return a.result(action, f.Code, cmp.Or(f.Message, "Request rejected."))() },
 		pending: func() answer {
 			action.hold = true
 			return process()

@@ -52,6 +52,14 @@ func listComparedColumns(t *testing.T, conn *pgx.Conn, table string) string {
 	return strings.Join(columns, ", ")
 }
 
+// eraseAsIntended removes what the last release kept too long: paid charges' secrets, and the messages of orders that
+// may have been erased.
+const eraseAsIntended = `
+UPDATE payments.movements SET failure_message = ''
+ WHERE (failure_message IS NOT NULL OR status NOT IN ('succeeded', 'failed'))
+   AND concat(metadata, subject, reason, saved_method) = '' AND next_action = '{}';
+UPDATE payments.movements SET next_action = '{}' WHERE status = 'succeeded' AND next_action ? 'client_secret'`
+
 // readRows returns sorted rows as JSON. It hides the times at which the test itself ran.
 func readRows(t *testing.T, conn *pgx.Conn, table, columns string, began time.Time) (rows []string) {
 	var hide func(any) any
@@ -91,6 +99,7 @@ func TestUpgradeStoresWhatTheLastReleaseStored(t *testing.T) {
 		runCommand(t, before, releasedProgram(t, lastRelease), "migrate")
 		require.NoError(t, migrations.Apply(t.Context(), after.Conn(t)))
 		want, got, compared := before.Conn(t), after.Conn(t), 0
+		pgtest.RunScript(t, want, eraseAsIntended)
 		for _, table := range comparedTables {
 			columns := listComparedColumns(t, want, strings.Fields(table)[0])
 			rows := readRows(t, want, table, columns, began)

@@ -3,10 +3,8 @@ package recovery
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -314,7 +312,7 @@ func (o *orderSearch) ask(ctx context.Context, m payments.Movement, query func()
 	responded := found.Verdict.IsConclusive()
 	o.pacerOf(m.Account, m.Provider).observe(ctx, began, responded)
 	if !responded {
-		o.noteFailure(m.Provider, cmp.Or(strings.TrimSpace(found.Code+" "+found.Message), fmt.Sprint(found.Err)))
+		o.noteFailure(m.Provider, found.Explain().Error())
 	}
 }
 

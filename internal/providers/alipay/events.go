@@ -3,7 +3,6 @@ package alipay
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -169,5 +168,5 @@ func (p *Provider) confirmEntry(ctx context.Context, entry logEntry) (psp.Notifi
 }
 
 func describeFailure(action string, result psp.Response) error {
-	return errors.Join(fmt.Errorf("alipay: %s: %w: %s %s", action, psp.ErrLookupFailed, result.Code, result.Message), result.Err)
+	return fmt.Errorf("alipay: %s: %w: %w", action, psp.ErrLookupFailed, result.Explain())
 }

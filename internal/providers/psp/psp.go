@@ -216,7 +216,7 @@ type Notification struct {
 	Disputed  money.Money
 	// Reinstated applies only to EventDisputeLost. It is the part of Disputed that the merchant has got back.
 	Reinstated money.Money
-	// Reason is the provider's own text or code for the cause.
+	// Reason is the provider's code for the cause. It is stored permanently, so it must not be free text.
 	Reason string
 	// RespondBy is the deadline for contesting a dispute. Zero means that it is unknown or that the dispute
 	// cannot be contested.

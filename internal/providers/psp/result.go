@@ -1,6 +1,8 @@
 package psp
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/payonce/payonce/internal/money"
@@ -16,7 +18,8 @@ type Response struct {
 	// Code is the provider's own code, for logs and for the client. If an InDoubt Charge or Refund has a Code, the
 	// provider responded. The request is then no longer in flight, so a NotFound from the next query can be trusted.
 	Code string
-	// Message is the provider's explanation. It is never a secret, but it may quote the buyer's data.
+	// Message is the provider's explanation. It may quote the buyer's data, so it is kept only in the attempt's own row,
+	// where an erasure finds it. It belongs in no log, error or stored response.
 	Message string
 	// RequestID is the provider's ID of the call, which its support asks for.
 	RequestID string
@@ -36,6 +39,14 @@ type Response struct {
 	Replayed bool
 	// Barred goes with NotFound. It means that no request that is still in flight can move the money.
 	Barred bool
+}
+
+// Explain returns the error of a call that gave no result. It leaves Message out, so it can be logged and stored.
+func (r Response) Explain() error {
+	if r.Code == "" && r.Err != nil {
+		return r.Err
+	}
+	return errors.Join(fmt.Errorf("the provider responded with code %q to request %q", r.Code, r.RequestID), r.Err)
 }
 
 // ForCharge returns the result of a Charge or Query that has nothing to report beyond r.

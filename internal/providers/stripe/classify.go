@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strings"
 
 	sdk "github.com/stripe/stripe-go/v85"
 
@@ -104,8 +105,22 @@ func classifyError(op operation, err error) psp.ChargeResult {
 	case errors.Is(err, psp.ErrUnsent) && op != querying:
 		return psp.Response{Verdict: psp.Transient, Err: err, Message: "Stripe could not be reached"}.ForCharge()
 	default:
-		return psp.Response{Verdict: psp.InDoubt, Err: err}.ForCharge()
+		return psp.Response{Verdict: psp.InDoubt, Err: concealed{err}}.ForCharge()
 	}
+}
+
+// concealed is an error of the SDK without the parts of Stripe's response that its text would quote. They may have a
+// buyer's data or a client_secret.
+type concealed struct{ error }
+
+func (c concealed) Unwrap() error { return c.error }
+
+func (c concealed) Error() string {
+	if problem, ok := errors.AsType[*sdk.Error](c.error); ok {
+		return fmt.Sprintf("status %d (%s) for request %s", problem.HTTPStatusCode, codeOf(problem), problem.RequestID)
+	}
+	text, _, _ := strings.Cut(c.error.Error(), ", body sample:")
+	return text
 }
 
 // classifyResponse returns the outcome of an error response. It does not keep the error itself, which may contain a

@@ -256,8 +256,7 @@ func (p *Provider) identifyIntent(ctx context.Context, id string) (intentIdentit
 
 // lookupError wraps a failed look-up in the error that makes Stripe deliver the event again.
 func lookupError(what string, err error) error {
-	failure := classifyError(querying, err)
-	return fmt.Errorf("read %s: %w: %w", what, psp.ErrLookupFailed, cmp.Or(failure.Err, errors.New(failure.Code)))
+	return fmt.Errorf("read %s: %w: %w", what, psp.ErrLookupFailed, concealed{err})
 }
 
 // closedPage builds the event for a Checkout Session that can no longer be paid.

@@ -1,6 +1,7 @@
 package stripe_test
 
 import (
+	"io"
 	"net/http"
 	"testing"
 	"time"
@@ -109,5 +110,29 @@ func TestQueryWorksWithoutPermissionToReadCharges(t *testing.T) {
 		known.TradeNo = id
 		require.Equal(t, psp.Pending, s.provider.Query(t.Context(), known).Verdict)
 		require.NotContains(t, s.requests()[2*n+1].form.Encode(), "latest_charge")
+	}
+}
+
+// The SDK's errors quote Stripe's response, which may have a buyer's data.
+func TestErrorsQuoteNoResponse(t *testing.T) {
+	t.Parallel()
+	for _, answer := range []told{
+		{status: http.StatusUnauthorized, body: `{"error":{"type":"invalid_request_error","message":"Mei Lin"}}`},
+		{status: http.StatusOK, body: `{"description":"Mei Lin",`},
+	} {
+		s := newServer(t, map[string][]told{
+			"GET /v1/events": {answer}, "GET /v1/payment_intents/pi_1": {answer}, "GET /v1/refunds": {answer},
+			"GET /v1/balance_transactions": {answer},
+		})
+		known := psp.Trade{TradeNo: "pi_1"}
+		_, errRefunds := s.provider.ListRefunds(t.Context(), known)
+		for _, err := range []error{
+			errRefunds, s.provider.Query(t.Context(), known).Explain(),
+			s.provider.ListEvents(t.Context(), time.Now(), nil),
+			s.provider.Statement(t.Context(), "", time.Now(), io.Discard),
+		} {
+			require.Error(t, err)
+			require.NotContains(t, err.Error(), "Mei Lin")
+		}
 	}
 }

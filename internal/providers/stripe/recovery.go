@@ -159,7 +159,7 @@ func readPages[T any](ctx context.Context, list func(context.Context, sdk.ListPa
 			continue
 		}
 		if page.Err() != nil {
-			return fmt.Errorf("stripe: read a list: %w", page.Err())
+			return fmt.Errorf("stripe: read a list: %w", concealed{page.Err()})
 		}
 		if len(page.Data()) == 0 {
 			break

@@ -47,7 +47,7 @@ func (p *Provider) Statement(ctx context.Context, _ string, day time.Time, into 
 		}
 	}
 	if err != nil {
-		return fmt.Errorf("stripe: list the balance transactions: %w", err)
+		return fmt.Errorf("stripe: list the balance transactions: %w", concealed{err})
 	}
 	file.Flush()
 	if err := file.Error(); err != nil {

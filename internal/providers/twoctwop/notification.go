@@ -76,7 +76,7 @@ func (p *Provider) readPaymentEvent(ctx context.Context, m message) psp.Notifica
 		n.PaidAt = p.paymentTime(m)
 	}
 	if isDispute(n.Event) && readable {
-		n.DisputeID, n.Disputed, n.Reason = n.TradeNo, amount, m.RespDesc
+		n.DisputeID, n.Disputed, n.Reason = n.TradeNo, amount, disputeReason
 		n = p.refreshDispute(ctx, n)
 	}
 	if n.TradeNo == "" || (n.Event == psp.EventClosed && !readable) {
@@ -84,6 +84,9 @@ func (p *Provider) readPaymentEvent(ctx context.Context, m message) psp.Notifica
 	}
 	return n
 }
+
+// disputeReason is the reason of every dispute, because 2C2P has no code for one.
+const disputeReason = "Chargeback"
 
 func isDispute(event psp.Event) bool {
 	return event == psp.EventDisputeOpened || event == psp.EventDisputeWon

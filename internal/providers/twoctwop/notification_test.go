@@ -118,7 +118,7 @@ func TestChargebacks(t *testing.T) {
 		require.NoError(t, err, code)
 		require.Equal(t, psp.Notification{
 			Event: event, Key: "webhook:2c2p:order1:77:" + code, Number: "order1", TradeNo: "77", OtherIDs: []string{"88"}, Money: sgd(1000), Code: code,
-			DisputeID: "77", Disputed: sgd(1000), Reason: "told",
+			DisputeID: "77", Disputed: sgd(1000), Reason: "Chargeback",
 		}, n)
 	}
 }

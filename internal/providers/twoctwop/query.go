@@ -54,7 +54,7 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.ChargeResult 
 		result.PaidAt, result.Refunded = p.paymentTime(payment), payment.RespCode == codeRefunded
 		if amount, err := payment.money(); err == nil && isDispute(eventOf(payment.RespCode)) {
 			result.Dispute = &psp.Notification{
-				Event: eventOf(payment.RespCode), DisputeID: result.TradeNo, Disputed: amount, Reason: payment.RespDesc,
+				Event: eventOf(payment.RespCode), DisputeID: result.TradeNo, Disputed: amount, Reason: disputeReason,
 				ReportedAt: queriedAt,
 			}
 		}

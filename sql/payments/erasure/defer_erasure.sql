@@ -33,11 +33,7 @@ BEGIN
     --
     -- The trigger does not fire in the first five minutes of an attempt that a client started. Data written in that
     -- time, such as the payment link, is still kept for the whole period, because erase_old_orders waits five extra
-    -- minutes. A provider's message counts only after a day, the shortest period, so that closing an abandoned charge
-    -- queues nothing.
-    --
-    -- apply_evidence writes every late message, and it always names saved_method. The trigger does not list
-    -- failure_message, because the fast paths name it and would then have to compile its condition.
+    -- minutes.
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
                     WHERE t.tgrelid = 'payments.movements'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
         CREATE TRIGGER late_data_is_erased
@@ -46,9 +42,7 @@ BEGIN
             WHEN ((old.origin <> 'client' OR old.created_at < pg_catalog.statement_timestamp() - interval '5 minutes')
                   AND pg_catalog.num_nonnulls(nullif(new.metadata, old.metadata), nullif(new.subject, old.subject), nullif(new.reason, old.reason),
                                               nullif(nullif(new.next_action, '{}'), old.next_action), nullif(nullif(new.token, ''), old.token),
-                                              nullif(nullif(new.saved_method, ''), old.saved_method)) > 0
-                  OR old.created_at < pg_catalog.statement_timestamp() - interval '1 day'
-                  AND nullif(new.failure_message, old.failure_message) IS NOT NULL)
+                                              nullif(nullif(new.saved_method, ''), old.saved_method)) > 0)
             EXECUTE FUNCTION payments.defer_erasure();
     END IF;
 END;

@@ -1,6 +1,6 @@
 -- Erases an order's personal data: the text that the merchant supplied, the payment link and the provider's messages
--- (which can quote that text), and the ID of a saved card (which identifies the buyer). The card ID is set to ''
--- instead of null, because decide_attempt would fill in a null again from the provider's next report.
+-- (which can quote that text), and the ID of a saved card (which identifies the buyer). The card ID and the message
+-- are set to '' instead of null, because decide_attempt would fill in a null again from the provider's next report.
 --
 -- Locks: the order's movements and events. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.erase_personal_data(p_merchant text, p_order_id text, p_detail jsonb)
@@ -20,11 +20,11 @@ BEGIN
     UPDATE payments.orders AS o SET metadata = NULL WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.metadata IS NOT NULL;
     v_erased := FOUND;
     UPDATE payments.movements AS m
-       SET metadata = NULL, subject = NULL, reason = NULL, next_action = '{}', failure_message = NULL,
+       SET metadata = NULL, subject = NULL, reason = NULL, next_action = '{}', failure_message = '',
            saved_method = left(m.saved_method, 0)
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id
-       AND (num_nonnulls(m.metadata, m.subject, m.reason, m.failure_message, nullif(m.saved_method, '')) > 0
-            OR m.next_action <> '{}');
+       AND (num_nonnulls(m.metadata, m.subject, m.reason, nullif(m.saved_method, '')) > 0 OR m.next_action <> '{}'
+            OR m.failure_message IS DISTINCT FROM '' AND (m.kind <> 'charge' OR m.status <> 'succeeded') IS TRUE);
     v_erased := v_erased OR FOUND;
     UPDATE payments.outbox AS e
        SET snapshot = e.snapshot - '{metadata,saved_payment_method}'::text[]

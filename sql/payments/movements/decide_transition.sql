@@ -40,6 +40,9 @@ BEGIN
         v_row.failure_code := p_evidence.code;
         v_row.failure_message := p_evidence.message;
     END IF;
+    IF p_attempt.failure_message = '' THEN -- An erased attempt takes no further message.
+        v_row.failure_message := '';
+    END IF;
     RETURN v_row;
 END;
 $function$;
