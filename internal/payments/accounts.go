@@ -123,9 +123,7 @@ func (absent) Charge(context.Context, psp.ChargeRequest) psp.ChargeResult {
 }
 
 func (absent) Query(context.Context, psp.Trade) psp.ChargeResult {
-	return psp.Response{
-		Err: errAbsent,
-	}.ForCharge()
+	return psp.Response{Err: errAbsent}.ForCharge()
 }
 
 func (absent) Close(context.Context, psp.Trade) psp.CloseResult {

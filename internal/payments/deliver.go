@@ -26,9 +26,8 @@ func (s *Service) Deliver(
 		return psp.RefundResult{}, fmt.Errorf("refund %s at %s: %w", refundID, refund.Provider, ErrNoOtherAccount)
 	}
 	var result psp.RefundResult
-	result.Response = provider.call(ctx, "deliver", func(ctx context.Context) psp.Response {
+	provider.call(ctx, "deliver", &result.Response, func(ctx context.Context) {
 		result = deliverer.Deliver(ctx, refund.refund(""), fields)
-		return result.Response
 	})
 	s.logReport(ctx, refund, "deliver", reportRefund(result, sendCall))
 	return result, nil

@@ -180,7 +180,7 @@ func (r report) evidence(m Movement) *evidence {
 			e.Code = "field_invalid"
 		}
 	}
-	if charge.InUse {
+	if charge.Collision == psp.InUse {
 		e.Code, e.Spent, e.InUse = "number_in_use", true, true
 	}
 	if m.Kind == Refund {

@@ -102,7 +102,7 @@ func explain(result Result, r *report) Result {
 	}
 	result.Code, result.RetryAfter = result.Movement.FailureCode, max(result.RetryAfter, r.RetryAfter)
 	if result.Outcome == Released {
-		result.Invalid, result.inUse = r.invalidField(), r.charge.InUse || r.charge.Repeated
+		result.Invalid, result.inUse = r.invalidField(), r.charge.Collision != 0
 		result.spent, result.fallback = r.Spent, r.charge.Fallback
 		if r.Verdict == psp.Transient && r.Err == nil {
 			result.Outcome = Rejected

@@ -33,18 +33,19 @@ func (s *Service) instrument(adapters []psp.Provider) map[string]psp.Provider {
 	return byName
 }
 
-// providerCall makes a call and returns the common part of its result.
-type providerCall func(context.Context) psp.Response
-
-func (c instrumented) call(ctx context.Context, operation string, call providerCall) psp.Response {
-	return c.throttle.call(operation, func() psp.Response { return c.count(ctx, operation, call) })
+// call makes a provider call, unless the throttle forbids it. The call stores its result, and common points to the
+// Response in that result.
+func (c instrumented) call(ctx context.Context, operation string, common *psp.Response, call func(context.Context)) {
+	*common = c.throttle.call(operation, func() psp.Response { return c.count(ctx, operation, common, call) })
 }
 
-func (c instrumented) count(ctx context.Context, operation string, call providerCall) psp.Response {
+func (c instrumented) count(
+	ctx context.Context, operation string, result *psp.Response, call func(context.Context),
+) psp.Response {
 	start := time.Now()
 	ctx, span := tracing.Start(ctx, c.Name(), operation)
 	defer span.End()
-	result := call(ctx)
+	call(ctx)
 	if span.IsRecording() {
 		span.SetAttributes(tracing.Verdict.String(result.Verdict.String()), tracing.Code.String(result.Code))
 		if result.Err != nil {
@@ -55,18 +56,17 @@ func (c instrumented) count(ctx context.Context, operation string, call provider
 		c.metrics.AccountRefusals(c.Name()).Inc()
 	}
 	c.metrics.ProviderCall(c.Name(), operation, result.Verdict.String(), time.Since(start))
-	return result
+	return *result
 }
 
 // Charge implements psp.Provider.
 func (c instrumented) Charge(ctx context.Context, request psp.ChargeRequest) (result psp.ChargeResult) {
-	result.Response = c.call(ctx, "charge", func(ctx context.Context) psp.Response {
+	c.call(ctx, "charge", &result.Response, func(ctx context.Context) {
 		result = providers.Describe(c.Name()).AssignBlame(c.Provider.Charge(ctx, request), request)
 		result.Message = maskFields(result.Message, request.Fields)
 		if result.MerchantFault {
 			c.metrics.AccountRefusals(c.Name()).Inc()
 		}
-		return result.Response
 	})
 	return result
 }
@@ -93,36 +93,24 @@ func maskFields(message string, fields map[string]string) string {
 
 // Query implements psp.Provider.
 func (c instrumented) Query(ctx context.Context, trade psp.Trade) (result psp.ChargeResult) {
-	result.Response = c.call(ctx, "query", func(ctx context.Context) psp.Response {
-		result = c.Provider.Query(ctx, trade)
-		return result.Response
-	})
+	c.call(ctx, "query", &result.Response, func(ctx context.Context) { result = c.Provider.Query(ctx, trade) })
 	return result
 }
 
 // Close implements psp.Provider.
 func (c instrumented) Close(ctx context.Context, trade psp.Trade) (result psp.CloseResult) {
-	result.Response = c.call(ctx, "close", func(ctx context.Context) psp.Response {
-		result = c.Provider.Close(ctx, trade)
-		return result.Response
-	})
+	c.call(ctx, "close", &result.Response, func(ctx context.Context) { result = c.Provider.Close(ctx, trade) })
 	return result
 }
 
 // Refund implements psp.Provider.
 func (c instrumented) Refund(ctx context.Context, request psp.RefundRequest) (result psp.RefundResult) {
-	result.Response = c.call(ctx, "refund", func(ctx context.Context) psp.Response {
-		result = c.Provider.Refund(ctx, request)
-		return result.Response
-	})
+	c.call(ctx, "refund", &result.Response, func(ctx context.Context) { result = c.Provider.Refund(ctx, request) })
 	return result
 }
 
 // QueryRefund implements psp.Provider.
 func (c instrumented) QueryRefund(ctx context.Context, request psp.RefundRequest) (result psp.RefundResult) {
-	result.Response = c.call(ctx, "query_refund", func(ctx context.Context) psp.Response {
-		result = c.Provider.QueryRefund(ctx, request)
-		return result.Response
-	})
+	c.call(ctx, "query_refund", &result.Response, func(ctx context.Context) { result = c.Provider.QueryRefund(ctx, request) })
 	return result
 }

@@ -58,7 +58,7 @@ func TestWalletsLimitRefundsInTime(t *testing.T) {
 
 	f.sim.Pass(366 * 24 * time.Hour)
 	_, err = f.wechatRefund(client, "order-1", "r2", 100, 1000)
-	require.Equal(t, "400 TRADE_OVERDUE", wechatCode(t, err))
+	require.Equal(t, "400 INVALID_REQUEST", wechatCode(t, err))
 	require.Equal(t, sdk.TradeStatusFinished, f.alipayQuery(t, "order-1").TradeStatus)
 	late, err := f.alipayClient(t, nil).TradeRefund(t.Context(), sdk.TradeRefund{OutTradeNo: "order-1", RefundAmount: "10.00"})
 	require.NoError(t, err)

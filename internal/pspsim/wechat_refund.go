@@ -94,7 +94,7 @@ func (a *wechatAPI) checkRefundLimits(t *trade, amount int64) func() answer {
 	accepted, left := a.acceptedRefunds(t), t.amount-t.refunded()-a.processingAmount(t)
 	switch {
 	case a.age(t.paidAt) > walletRefundPeriod:
-		return a.error(http.StatusBadRequest, "TRADE_OVERDUE", "订单已经超过退款期限")
+		return a.error(http.StatusBadRequest, "INVALID_REQUEST", "订单已经超过退款期限")
 	case left == 0:
 		return a.error(http.StatusBadRequest, "INVALID_REQUEST", "订单已全额退款")
 	case amount > left:

@@ -123,10 +123,7 @@ func (s *Shop) believe(ctx context.Context, n psp.Notification) error {
 		if _, err := s.pool.Exec(ctx, closeOrderSQL, n.Number); err != nil {
 			return fmt.Errorf("close order %s: %w", n.Number, err)
 		}
-	case psp.EventWaiting, psp.EventRefundPartial, psp.EventRefundFull, psp.EventRefundFailed,
-		psp.EventRefundReopened, psp.EventRefundUndelivered, psp.EventRefundPending,
-		psp.EventDisputeOpened, psp.EventDisputeWon, psp.EventDisputeLost, psp.EventFraudWarning, psp.EventWarningClosed,
-		psp.EventBankInquiry, psp.EventIdentified, psp.EventOther:
+	default:
 	}
 	return nil
 }

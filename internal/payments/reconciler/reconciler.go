@@ -88,42 +88,26 @@ func (r *Reconciler) watchDisputes(ctx context.Context) {
 
 // CheckDisputes runs Service.CheckDisputes, and logs a failure.
 func (r *Reconciler) CheckDisputes(ctx context.Context, unlessWithin time.Duration) {
-	if _, err := r.service.CheckDisputes(ctx, unlessWithin); err != nil && ctx.Err() == nil {
-		r.log.WarnContext(ctx, "could not ask a provider about disputes, will retry", "error", err)
-	}
-}
-
-func (r *Reconciler) recoverLost(ctx context.Context) {
-	if r.lost == nil {
-		return
-	}
-	if err := r.lost.Recover(ctx); err != nil && ctx.Err() == nil {
-		r.log.ErrorContext(ctx, "could not check for lost commits, will retry", "error", err)
-	}
+	_, err := r.service.CheckDisputes(ctx, unlessWithin)
+	r.logRetry(ctx, slog.LevelWarn, "ask a provider about disputes", err)
 }
 
 // finishLeftovers stores the results that this server could not store during a database outage. It must run before the
 // reconciler claims any attempt: claiming an attempt changes its fencing token, so the database would refuse the
 // result that carries the old token.
 func (r *Reconciler) finishLeftovers(ctx context.Context) {
-	if err := r.service.FinishLeftovers(ctx); err != nil && ctx.Err() == nil {
-		r.log.WarnContext(ctx, "could not finish interrupted requests, will retry", "error", err)
-	}
+	r.logRetry(ctx, slog.LevelWarn, "finish interrupted requests", r.service.FinishLeftovers(ctx))
 }
 
 func (r *Reconciler) settleCases(ctx context.Context) error {
 	err := r.service.SettleCases(ctx)
-	if err != nil && ctx.Err() == nil {
-		r.log.ErrorContext(ctx, "could not resolve cases, will retry", "error", err)
-	}
+	r.logRetry(ctx, slog.LevelError, "resolve cases", err)
 	return err
 }
 
 func (r *Reconciler) expire(ctx context.Context, workers int) error {
 	closed, err := r.service.Expire(ctx, workers)
-	if err != nil && ctx.Err() == nil {
-		r.log.ErrorContext(ctx, "could not close expired orders, will retry", "error", err)
-	}
+	r.logRetry(ctx, slog.LevelError, "close expired orders", err)
 	if closed > 0 {
 		r.log.InfoContext(ctx, "closed expired orders", "number", closed)
 	}
@@ -132,9 +116,7 @@ func (r *Reconciler) expire(ctx context.Context, workers int) error {
 
 func (r *Reconciler) refundRefused(ctx context.Context, workers int) error {
 	err := r.service.RefundRefused(ctx, workers, r.respond)
-	if err != nil && ctx.Err() == nil {
-		r.log.ErrorContext(ctx, "could not refund refused orders, will retry", "error", err)
-	}
+	r.logRetry(ctx, slog.LevelError, "refund refused orders", err)
 	return err
 }
 
@@ -143,7 +125,9 @@ func (r *Reconciler) refundRefused(ctx context.Context, workers int) error {
 func (r *Reconciler) Once(ctx context.Context) ([]payments.Inquiry, error) {
 	r.warnOfMissingProviders(ctx)
 	r.finishLeftovers(ctx)
-	r.recoverLost(ctx)
+	if r.lost != nil {
+		r.logRetry(ctx, slog.LevelError, "check for lost commits", r.lost.Recover(ctx))
+	}
 	found, err := r.drain(ctx)
 	return found, errors.Join(err, r.refundRefused(ctx, 1), r.settleCases(ctx), r.expire(ctx, 1))
 }
@@ -191,7 +175,12 @@ func (r *Reconciler) logInquiry(ctx context.Context, inquiry payments.Inquiry) {
 }
 
 func (r *Reconciler) logFailure(ctx context.Context, err error) {
+	r.logRetry(ctx, slog.LevelError, "resolve charges and refunds", err)
+}
+
+// logRetry logs the failure of work that will be tried again. A shutdown is no failure.
+func (r *Reconciler) logRetry(ctx context.Context, level slog.Level, work string, err error) {
 	if err != nil && ctx.Err() == nil {
-		r.log.ErrorContext(ctx, "could not resolve charges and refunds, will retry", "error", err)
+		r.log.Log(ctx, level, "could not "+work+", will retry", "error", err)
 	}
 }

@@ -43,7 +43,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) (resul
 	case codeHasClose, codeOtherTerms, codeOtherBuyer:
 		result = p.examineTakenReference(ctx, request, result)
 	case codeNoMoreQRCodes:
-		result.Spent, result.Repeated = true, true
+		result.Spent, result.Collision = true, psp.Repeated
 	}
 	if result.Verdict == psp.Pending {
 		result.PayableUntil, result.Debiting = last, p.DebitsDirectly(request)
@@ -74,7 +74,7 @@ func (p *Provider) examineTakenReference(ctx context.Context, request psp.Charge
 	case status.Verdict == psp.Succeeded && status.Paid != request.Money:
 		return rejection
 	case (status.Verdict == psp.Pending || status.Ended) && status.Mark != request.Mark:
-		rejection.Verdict, rejection.InUse, rejection.Spent = psp.Transient, true, true
+		rejection.Verdict, rejection.Collision, rejection.Spent = psp.Transient, psp.InUse, true
 		return rejection
 	}
 	return status

@@ -38,164 +38,83 @@ type outcomes struct {
 
 // codes classifies each sub_code, and each code that has no sub_code. An unlisted code is in doubt.
 // docs/psp/alipay-reference.md lists the sources.
-var codes = map[string]outcomes{
-	// Alipay itself does not know the outcome, so a status query is needed.
-	"20000":                        {},
-	"isp.unknow-error":             {},
-	"aop.unknow-error":             {},
-	"ACQ.SYSTEM_ERROR":             {},
-	"ACQ.ENTERPRISE_PAY_BIZ_ERROR": {},
-
-	// The trade can no longer be charged and may be paid, so a status query is needed.
-	codeHasSuccess:           {},
-	"ACQ.TRADE_HAS_FINISHED": {refund: psp.Terminal},
-	"ACQ.TRADE_STATUS_ERROR": {refund: psp.Terminal},
-
-	// Permanent rejections of charges and refunds.
-	"ACQ.BUYER_ENABLE_STATUS_FORBID": {charge: psp.Terminal, refund: psp.Terminal},
-	"ACQ.BUYER_NOT_EXIST":            {charge: psp.Terminal, refund: psp.Terminal},
-	"ACQ.CURRENCY_NOT_SUPPORT":       {charge: psp.Terminal, refund: psp.Terminal},
-	"ACQ.CUSTOMER_VALIDATE_ERROR":    {charge: psp.Terminal, refund: psp.Terminal},
-	"ACQ.INVALID_PARAMETER":          {charge: psp.Terminal, refund: psp.Terminal},
-	codeHasClose:                     {charge: psp.Terminal, refund: psp.Terminal},
-
-	// Permanent rejections of charges.
-	"ACQ.ACCESS_FORBIDDEN":                       {charge: psp.Terminal},
-	"ACQ.AMOUNT_OR_CURRENCY_ERROR":               {charge: psp.Terminal},
-	"ACQ.BEYOND_PAY_RESTRICTION":                 {charge: psp.Terminal},
-	"ACQ.BEYOND_PER_RECEIPT_DAY_RESTRICTION":     {charge: psp.Terminal},
-	"ACQ.BEYOND_PER_RECEIPT_RESTRICTION":         {charge: psp.Terminal},
-	"ACQ.BEYOND_PER_RECEIPT_SINGLE_RESTRICTION":  {charge: psp.Terminal},
-	"ACQ.BUYER_BALANCE_NOT_ENOUGH":               {charge: psp.Terminal},
-	"ACQ.BUYER_BANKCARD_BALANCE_NOT_ENOUGH":      {charge: psp.Terminal},
-	"ACQ.BUYER_PAYMENT_AMOUNT_DAY_LIMIT_ERROR":   {charge: psp.Terminal},
-	"ACQ.BUYER_PAYMENT_AMOUNT_MONTH_LIMIT_ERROR": {charge: psp.Terminal},
-	"ACQ.BUYER_SELLER_EQUAL":                     {charge: psp.Terminal},
-	codeOtherTerms:                               {charge: psp.Terminal},
-	"ACQ.ERROR_BALANCE_PAYMENT_DISABLE":          {charge: psp.Terminal},
-	"ACQ.ERROR_BUYER_CERTIFY_LEVEL_LIMIT":        {charge: psp.Terminal},
-	"ACQ.EXIST_FORBIDDEN_WORD":                   {charge: psp.Terminal},
-	"ACQ.INVALID_RECEIVE_ACCOUNT":                {charge: psp.Terminal},
-	"ACQ.INVALID_STORE_ID":                       {charge: psp.Terminal},
-	"ACQ.MERCHANT_AGREEMENT_INVALID":             {charge: psp.Terminal},
-	"ACQ.MERCHANT_AGREEMENT_NOT_EXIST":           {charge: psp.Terminal},
-	"ACQ.MERCHANT_PERM_RECEIPT_SUSPEND_LIMIT":    {charge: psp.Terminal},
-	"ACQ.MERCHANT_STATUS_NOT_NORMAL":             {charge: psp.Terminal},
-	"ACQ.MOBILE_PAYMENT_SWITCH_OFF":              {charge: psp.Terminal},
-	"ACQ.NO_PAYMENT_INSTRUMENTS_AVAILABLE":       {charge: psp.Terminal},
-	"ACQ.NOW_TIME_AFTER_EXPIRE_TIME_ERROR":       {charge: psp.Terminal},
-	"ACQ.PARTNER_ERROR":                          {charge: psp.Terminal},
-	codeAuthCodeInvalid:                          {charge: psp.Terminal},
-	"ACQ.PAYMENT_FAIL":                           {charge: psp.Terminal},
-	"ACQ.PAYMENT_REQUEST_HAS_RISK":               {charge: psp.Terminal},
-	"ACQ.PULL_MOBILE_CASHIER_FAIL":               {charge: psp.Terminal},
-	"ACQ.SELLER_BEEN_BLOCKED":                    {charge: psp.Terminal},
-	"ACQ.SELLER_NOT_EXIST":                       {charge: psp.Terminal},
-	"ACQ.TOTAL_FEE_EXCEED":                       {charge: psp.Terminal},
-	codeOtherBuyer:                               {charge: psp.Terminal},
-	"ACQ.USER_FACE_PAYMENT_SWITCH_OFF":           {charge: psp.Terminal},
-
-	// Charges rejected for a limit, a risk rule or the merchant's setup.
-	"ACQ.BIZ_PRODUCT_NOT_ALLOWED":                         {charge: psp.Terminal},
-	"ACQ.BUYER_NOT_MAINLAND_CERT":                         {charge: psp.Terminal},
-	"ACQ.CARD_TYPE_ERROR":                                 {charge: psp.Terminal},
-	"ACQ.CARD_USER_NOT_MATCH":                             {charge: psp.Terminal},
-	"ACQ.CERT_EXPIRED":                                    {charge: psp.Terminal},
-	"ACQ.DEFAULT_SETTLE_RULE_NOT_EXIST":                   {charge: psp.Terminal},
-	"ACQ.ERROR_SELLER_CERTIFY_LEVEL_LIMIT":                {charge: psp.Terminal},
-	"ACQ.ILLEGAL_ARGUMENT":                                {charge: psp.Terminal},
-	"ACQ.MERCHANT_PERM_RECEIPT_DAY_LIMIT":                 {charge: psp.Terminal},
-	"ACQ.MERCHANT_PERM_RECEIPT_SINGLE_LIMIT":              {charge: psp.Terminal},
-	"ACQ.NOT_CERTIFIED_USER":                              {charge: psp.Terminal},
-	"ACQ.NOT_SUPPORT_PAYMENT_INST":                        {charge: psp.Terminal},
-	"ACQ.OPEN_ID_NOT_TINY_APP":                            {charge: psp.Terminal},
-	"ACQ.PAYER_UNMATCHED":                                 {charge: psp.Terminal},
-	"ACQ.PLATFORM_BUSINESS_ACQUIRE_MODE_MUST_MERCHANT_ID": {charge: psp.Terminal},
-	"ACQ.PRODUCT_AMOUNT_LIMIT_ERROR":                      {charge: psp.Terminal},
-	"ACQ.PRODUCT_NOT_SUPPORT_IN_TINY_APP":                 {charge: psp.Terminal},
-	"ACQ.REQUEST_AMOUNT_EXCEED":                           {charge: psp.Terminal},
-	"ACQ.RESTRICTED_MERCHANT_INDUSTRY":                    {charge: psp.Terminal},
-	"ACQ.RISK_MERCHANT_IP_NOT_EXIST":                      {charge: psp.Terminal},
-	"ACQ.ROYALTY_ACCOUNT_NOT_EXIST":                       {charge: psp.Terminal},
-	"ACQ.SECONDARY_MERCHANT_ALIPAY_ACCOUNT_INVALID":       {charge: psp.Terminal},
-	"ACQ.SECONDARY_MERCHANT_CARD_ALIAS_NO_INVALID":        {charge: psp.Terminal},
-	"ACQ.SECONDARY_MERCHANT_ID_BLANK":                     {charge: psp.Terminal},
-	"ACQ.SECONDARY_MERCHANT_ID_INVALID":                   {charge: psp.Terminal},
-	"ACQ.SECONDARY_MERCHANT_ISV_PUNISH_INDIRECT":          {charge: psp.Terminal},
-	"ACQ.SECONDARY_MERCHANT_NOT_MATCH":                    {charge: psp.Terminal},
-	"ACQ.SECONDARY_MERCHANT_STATUS_ERROR":                 {charge: psp.Terminal},
-	"ACQ.SMILE_PAY_MERCHANT_NOT_MATCH":                    {charge: psp.Terminal},
-	"ACQ.STORE_INFO_INVALID":                              {charge: psp.Terminal},
-	"ACQ.SUB_GOODS_SIZE_MAX_COUNT":                        {charge: psp.Terminal},
-	"ACQ.SUB_MERCHANT_CREATE_FAIL":                        {charge: psp.Terminal},
-	"ACQ.SUB_MERCHANT_TYPE_INVALID":                       {charge: psp.Terminal},
-	"ACQ.UNBOUND_APPLICATION":                             {charge: psp.Terminal},
-	"ACQ.UN_SUPPORT_TRADE_SCENE":                          {charge: psp.Terminal},
-	"ACQ.USER_LOGONID_DUP":                                {charge: psp.Terminal},
-
-	// A retry under a new reference can succeed.
-	codeNoMoreQRCodes: {charge: psp.Transient},
-
-	// The reference already refunded a different amount. This needs a status query and review.
-	"ACQ.DISCORDANT_REPEAT_REQUEST": {},
-
-	// Refunds that can be resent later: the balance is too low, a fee could not be returned, or the split
-	// among receivers is invalid.
-	"ACQ.ALLOC_AMOUNT_VALIDATE_ERROR":            retryableRefund,
-	"ACQ.OVERDRAFT_AGREEMENT_NOT_MATCH":          retryableRefund,
-	"ACQ.OVERDRAFT_ASSIGN_ACCOUNT_INVALID":       retryableRefund,
-	"ACQ.REFUNDALLOC_UNAUTH_LIMIT":               retryableRefund,
-	"ACQ.REFUND_CHARGE_ERROR":                    retryableRefund,
-	"ACQ.REFUND_ROYALTY_PAYEE_ACCOUNT_NOT_EXIST": retryableRefund,
-	"ACQ.SELLER_BALANCE_NOT_ENOUGH":              retryableRefund,
-	"ACQ.TRADE_SETTLE_ERROR":                     {charge: psp.Terminal, refund: psp.Terminal, again: true},
-
-	// Permanent rejections of refunds.
-	"ACQ.BUYER_ERROR":                           {refund: psp.Terminal},
-	"ACQ.NOT_ALLOW_PARTIAL_REFUND":              {refund: psp.Terminal},
-	"ACQ.ONLINE_TRADE_VOUCHER_NOT_ALLOW_REFUND": {refund: psp.Terminal},
-	"ACQ.REASON_TRADE_BEEN_FREEZEN":             {refund: psp.Terminal},
-	"ACQ.REASON_TRADE_REFUND_FEE_ERR":           {refund: psp.Terminal},
-	"ACQ.REASON_TRADE_STATUS_INVALID":           {refund: psp.Terminal},
-	"ACQ.REFUND_ACCOUNT_NOT_EXIST":              {refund: psp.Terminal},
-	"ACQ.REFUND_AMT_NOT_EQUAL_TOTAL":            {refund: psp.Terminal},
-	"ACQ.REFUND_FEE_ERROR":                      {refund: psp.Terminal},
-	"ACQ.TRADE_NOT_ALLOW_REFUND":                {refund: psp.Terminal},
-	codeTradeNotExist:                           {refund: psp.Terminal},
-	"ACQ.USER_NOT_MATCH_ERR":                    {refund: psp.Terminal},
-
-	// Rejected before processing, because of our configuration or a rate limit. A retry may succeed.
-	"20001":                            notProcessed,
-	"40001":                            notProcessed,
-	"40002":                            notProcessed,
-	"40003":                            notProcessed,
-	"40005":                            notProcessed,
-	"40006":                            notProcessed,
-	"aop.app-auth-token-time-out":      notProcessed,
-	"aop.auth-token-time-out":          notProcessed,
-	"aop.invalid-app-auth-token":       notProcessed,
-	"aop.invalid-auth-token":           notProcessed,
-	"isv.app-call-limited":             notProcessed,
-	"isv.forbidden-api":                notProcessed,
-	"isv.insufficient-isv-permissions": notProcessed,
-	"isv.invalid-app-id":               notProcessed,
-	"isv.invalid-charset":              notProcessed,
-	"isv.invalid-format":               notProcessed,
-	"isv.invalid-method":               notProcessed,
-	"isv.invalid-parameter":            notProcessed,
-	"isv.invalid-signature":            notProcessed,
-	"isv.invalid-signature-type":       notProcessed,
-	"isv.invalid-timestamp":            notProcessed,
-	"isv.method-call-limited":          notProcessed,
-	"isv.missing-app-id":               notProcessed,
-	"isv.missing-method":               notProcessed,
-	"isv.missing-signature":            notProcessed,
-	"isv.missing-signature-config":     notProcessed,
-	"isv.missing-signature-key":        notProcessed,
-	"isv.missing-signature-type":       notProcessed,
-	"isv.missing-timestamp":            notProcessed,
-	"isv.missing-version":              notProcessed,
-}
+var codes = psp.IndexCodes(map[outcomes][]string{
+	{}: {
+		// Alipay itself does not know the outcome, so a status query is needed.
+		"20000", "isp.unknow-error", "aop.unknow-error", "ACQ.SYSTEM_ERROR", "ACQ.ENTERPRISE_PAY_BIZ_ERROR",
+		// The trade can no longer be charged and may be paid, so a status query is needed.
+		codeHasSuccess,
+		// The reference already refunded a different amount. This needs a status query and review.
+		"ACQ.DISCORDANT_REPEAT_REQUEST",
+	},
+	{refund: psp.Terminal}: {
+		// The trade can no longer be charged and may be paid, so a status query is needed.
+		"ACQ.TRADE_HAS_FINISHED", "ACQ.TRADE_STATUS_ERROR",
+		// Permanent rejections of refunds.
+		"ACQ.BUYER_ERROR", "ACQ.NOT_ALLOW_PARTIAL_REFUND", "ACQ.ONLINE_TRADE_VOUCHER_NOT_ALLOW_REFUND",
+		"ACQ.REASON_TRADE_BEEN_FREEZEN", "ACQ.REASON_TRADE_REFUND_FEE_ERR", "ACQ.REASON_TRADE_STATUS_INVALID",
+		"ACQ.REFUND_ACCOUNT_NOT_EXIST", "ACQ.REFUND_AMT_NOT_EQUAL_TOTAL", "ACQ.REFUND_FEE_ERROR",
+		"ACQ.TRADE_NOT_ALLOW_REFUND", codeTradeNotExist, "ACQ.USER_NOT_MATCH_ERR",
+	},
+	{charge: psp.Terminal, refund: psp.Terminal}: {
+		// Permanent rejections of charges and refunds.
+		"ACQ.BUYER_ENABLE_STATUS_FORBID", "ACQ.BUYER_NOT_EXIST", "ACQ.CURRENCY_NOT_SUPPORT",
+		"ACQ.CUSTOMER_VALIDATE_ERROR", "ACQ.INVALID_PARAMETER", codeHasClose,
+	},
+	{charge: psp.Terminal}: {
+		// Permanent rejections of charges.
+		"ACQ.ACCESS_FORBIDDEN", "ACQ.AMOUNT_OR_CURRENCY_ERROR", "ACQ.BEYOND_PAY_RESTRICTION",
+		"ACQ.BEYOND_PER_RECEIPT_DAY_RESTRICTION", "ACQ.BEYOND_PER_RECEIPT_RESTRICTION",
+		"ACQ.BEYOND_PER_RECEIPT_SINGLE_RESTRICTION", "ACQ.BUYER_BALANCE_NOT_ENOUGH",
+		"ACQ.BUYER_BANKCARD_BALANCE_NOT_ENOUGH", "ACQ.BUYER_PAYMENT_AMOUNT_DAY_LIMIT_ERROR",
+		"ACQ.BUYER_PAYMENT_AMOUNT_MONTH_LIMIT_ERROR", "ACQ.BUYER_SELLER_EQUAL", codeOtherTerms,
+		"ACQ.ERROR_BALANCE_PAYMENT_DISABLE", "ACQ.ERROR_BUYER_CERTIFY_LEVEL_LIMIT", "ACQ.EXIST_FORBIDDEN_WORD",
+		"ACQ.INVALID_RECEIVE_ACCOUNT", "ACQ.INVALID_STORE_ID", "ACQ.MERCHANT_AGREEMENT_INVALID",
+		"ACQ.MERCHANT_AGREEMENT_NOT_EXIST", "ACQ.MERCHANT_PERM_RECEIPT_SUSPEND_LIMIT",
+		"ACQ.MERCHANT_STATUS_NOT_NORMAL", "ACQ.MOBILE_PAYMENT_SWITCH_OFF", "ACQ.NO_PAYMENT_INSTRUMENTS_AVAILABLE",
+		"ACQ.NOW_TIME_AFTER_EXPIRE_TIME_ERROR", "ACQ.PARTNER_ERROR", codeAuthCodeInvalid, "ACQ.PAYMENT_FAIL",
+		"ACQ.PAYMENT_REQUEST_HAS_RISK", "ACQ.PULL_MOBILE_CASHIER_FAIL", "ACQ.SELLER_BEEN_BLOCKED",
+		"ACQ.SELLER_NOT_EXIST", "ACQ.TOTAL_FEE_EXCEED", codeOtherBuyer, "ACQ.USER_FACE_PAYMENT_SWITCH_OFF",
+		// Charges rejected for a limit, a risk rule or the merchant's setup.
+		"ACQ.BIZ_PRODUCT_NOT_ALLOWED", "ACQ.BUYER_NOT_MAINLAND_CERT", "ACQ.CARD_TYPE_ERROR",
+		"ACQ.CARD_USER_NOT_MATCH", "ACQ.CERT_EXPIRED", "ACQ.DEFAULT_SETTLE_RULE_NOT_EXIST",
+		"ACQ.ERROR_SELLER_CERTIFY_LEVEL_LIMIT", "ACQ.ILLEGAL_ARGUMENT", "ACQ.MERCHANT_PERM_RECEIPT_DAY_LIMIT",
+		"ACQ.MERCHANT_PERM_RECEIPT_SINGLE_LIMIT", "ACQ.NOT_CERTIFIED_USER", "ACQ.NOT_SUPPORT_PAYMENT_INST",
+		"ACQ.OPEN_ID_NOT_TINY_APP", "ACQ.PAYER_UNMATCHED", "ACQ.PLATFORM_BUSINESS_ACQUIRE_MODE_MUST_MERCHANT_ID",
+		"ACQ.PRODUCT_AMOUNT_LIMIT_ERROR", "ACQ.PRODUCT_NOT_SUPPORT_IN_TINY_APP", "ACQ.REQUEST_AMOUNT_EXCEED",
+		"ACQ.RESTRICTED_MERCHANT_INDUSTRY", "ACQ.RISK_MERCHANT_IP_NOT_EXIST", "ACQ.ROYALTY_ACCOUNT_NOT_EXIST",
+		"ACQ.SECONDARY_MERCHANT_ALIPAY_ACCOUNT_INVALID", "ACQ.SECONDARY_MERCHANT_CARD_ALIAS_NO_INVALID",
+		"ACQ.SECONDARY_MERCHANT_ID_BLANK", "ACQ.SECONDARY_MERCHANT_ID_INVALID",
+		"ACQ.SECONDARY_MERCHANT_ISV_PUNISH_INDIRECT", "ACQ.SECONDARY_MERCHANT_NOT_MATCH",
+		"ACQ.SECONDARY_MERCHANT_STATUS_ERROR", "ACQ.SMILE_PAY_MERCHANT_NOT_MATCH", "ACQ.STORE_INFO_INVALID",
+		"ACQ.SUB_GOODS_SIZE_MAX_COUNT", "ACQ.SUB_MERCHANT_CREATE_FAIL", "ACQ.SUB_MERCHANT_TYPE_INVALID",
+		"ACQ.UNBOUND_APPLICATION", "ACQ.UN_SUPPORT_TRADE_SCENE", "ACQ.USER_LOGONID_DUP",
+	},
+	{charge: psp.Transient}: {
+		// A retry under a new reference can succeed.
+		codeNoMoreQRCodes,
+	},
+	retryableRefund: {
+		// Refunds that can be resent later: the balance is too low, a fee could not be returned, or the split
+		// among receivers is invalid.
+		"ACQ.ALLOC_AMOUNT_VALIDATE_ERROR", "ACQ.OVERDRAFT_AGREEMENT_NOT_MATCH",
+		"ACQ.OVERDRAFT_ASSIGN_ACCOUNT_INVALID", "ACQ.REFUNDALLOC_UNAUTH_LIMIT", "ACQ.REFUND_CHARGE_ERROR",
+		"ACQ.REFUND_ROYALTY_PAYEE_ACCOUNT_NOT_EXIST", "ACQ.SELLER_BALANCE_NOT_ENOUGH",
+	},
+	{charge: psp.Terminal, refund: psp.Terminal, again: true}: {
+		"ACQ.TRADE_SETTLE_ERROR",
+	},
+	notProcessed: {
+		// Rejected before processing, because of our configuration or a rate limit. A retry may succeed.
+		"20001", "40001", "40002", "40003", "40005", "40006", "aop.app-auth-token-time-out",
+		"aop.auth-token-time-out", "aop.invalid-app-auth-token", "aop.invalid-auth-token", "isv.app-call-limited",
+		"isv.forbidden-api", "isv.insufficient-isv-permissions", "isv.invalid-app-id", "isv.invalid-charset",
+		"isv.invalid-format", "isv.invalid-method", "isv.invalid-parameter", "isv.invalid-signature",
+		"isv.invalid-signature-type", "isv.invalid-timestamp", "isv.method-call-limited", "isv.missing-app-id",
+		"isv.missing-method", "isv.missing-signature", "isv.missing-signature-config", "isv.missing-signature-key",
+		"isv.missing-signature-type", "isv.missing-timestamp", "isv.missing-version",
+	},
+})
 
 var (
 	notProcessed    = outcomes{charge: psp.Transient, refund: psp.Transient}

@@ -31,7 +31,7 @@ type Rejections struct {
 func (d Descriptor) AssignBlame(result ChargeResult, request ChargeRequest) ChargeResult {
 	rejections := d.Rejections
 	switch {
-	case result.Verdict != Terminal && result.Verdict != Transient, result.InUse, result.Repeated:
+	case result.Verdict != Terminal && result.Verdict != Transient, result.Collision != 0:
 		return result
 	case slices.Contains(d.Declines[DeclineMerchantAccount], result.Code),
 		rejections.AccountMessage != nil && rejections.AccountMessage.MatchString(result.Message):

@@ -122,12 +122,8 @@ type ChargeResult struct {
 	// BuyerUnseen means that the rejection cannot be about the buyer or the card, because the provider refused our
 	// credentials or a call that carries no card. A rate limit does not count.
 	BuyerUnseen bool
-	// InUse goes with Transient. It means that an unpaid or closed payment with different parameters has this
-	// reference, so the charge needs the next reference.
-	InUse bool
-	// Repeated goes with Spent. It means that the provider has seen this reference before, perhaps for an attempt whose
-	// database row was lost. The next reference can be tried at once.
-	Repeated bool
+	// Collision goes with Transient and Spent.
+	Collision Collision
 	// Fallback goes with Repeated, if the provider has rejected the adapter's preferred parameters. It names the
 	// alternative parameters that the next charge should use.
 	Fallback string
@@ -144,6 +140,16 @@ type ChargeResult struct {
 	// settings, so other buyers will fail too until a person acts.
 	MerchantFault bool
 }
+
+// Collision says why a rejected charge needs the next reference, which can be tried at once.
+type Collision int
+
+const (
+	// InUse means that an unpaid or closed payment with different parameters has this reference.
+	InUse Collision = iota + 1
+	// Repeated means that the provider has seen this reference, perhaps for an attempt whose database row was lost.
+	Repeated
+)
 
 // Blame names the request field that caused a rejection. Other results, and an empty field, change nothing.
 func (r ChargeResult) Blame(field string) ChargeResult {
@@ -180,7 +186,7 @@ const (
 type RefundResult struct {
 	Response
 
-	// Paid goes with Succeeded. It is the refunded amount.
+	// Paid is the refunded amount. It goes with Succeeded, or with InDoubt if it differs from the request's.
 	Paid money.Money
 	// Destination goes with Pending and Succeeded.
 	Destination Destination

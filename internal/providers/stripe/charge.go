@@ -127,7 +127,8 @@ func (p *Provider) confirm(ctx context.Context, intent found, request psp.Charge
 			// An intent is restricted to cards by either payment_method_types or allowed_payment_method_types (see
 			// cardLimit). This intent uses the wrong one for the confirmation token, and cannot be changed. No money
 			// has moved, so ask the caller for a new charge with the parameter that the token needs.
-			result.Verdict, result.Invalid, result.Repeated, result.Fallback = psp.Transient, nil, true, string(next)
+			result.Verdict, result.Invalid = psp.Transient, nil
+			result.Collision, result.Fallback = psp.Repeated, string(next)
 			return result
 		}
 	}

@@ -106,9 +106,10 @@ func (p *Provider) open(ctx context.Context, trade psp.Trade, limit cardLimit) (
 	}
 	for generation := 1; generation <= maxGenerations; generation++ {
 		params.IdempotencyKey = key(trade.Number, generation, "create")
-		intent, err := createWithVariants(func(variant cardLimit) (*sdk.PaymentIntent, error) {
-			return p.client.V1PaymentIntents.Create(ctx, variant.apply(*params))
-		}, limit, limit.other())
+		intent, err := p.client.V1PaymentIntents.Create(ctx, limit.apply(*params))
+		if problem, ok := errors.AsType[*sdk.Error](err); ok && problem.Type == sdk.ErrorTypeIdempotency {
+			intent, err = p.client.V1PaymentIntents.Create(ctx, limit.other().apply(*params))
+		}
 		if classifyError(charging, err).Replayed {
 			continue
 		}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,10 +28,7 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 	}
 	return p.createOrFind(ctx, request, func(key *string) (psp.ChargeResult, error) {
 		params.IdempotencyKey = key
-		page, err := createWithVariants(func(name string) (*sdk.CheckoutSession, error) {
-			params.LineItems[0].PriceData.ProductData.Name = sdk.String(name)
-			return p.client.V1CheckoutSessions.Create(ctx, params)
-		}, productNames(request)...)
+		page, err := p.client.V1CheckoutSessions.Create(ctx, params)
 		switch {
 		case err != nil:
 			return psp.ChargeResult{}, err
@@ -47,14 +43,6 @@ func (p *Provider) openPage(ctx context.Context, request psp.ChargeRequest) psp.
 // report that Stripe enforces this limit.
 const maxProductName = 250
 
-// productNames returns the product names to try when creating a session. The first is cut at maxProductName. Earlier
-// versions of payonce cut the name at maxDescription instead. The second name is cut that way, so that a retry still
-// matches a session that such a version created.
-func productNames(request psp.ChargeRequest) []string {
-	name := cmp.Or(request.Subject, request.Mark.OrderID)
-	return slices.Compact([]string{cut(name, maxProductName), cut(name, maxDescription)})
-}
-
 // pageParams builds a session's parameters. It sets the metadata on both the session and its intent, because Stripe
 // does not copy it from the session to the payment (docs.stripe.com/api/metadata).
 func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionCreateParams, error) {
@@ -63,6 +51,7 @@ func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionC
 		return nil, err
 	}
 	description := cut(request.Subject, maxDescription)
+	name := cut(cmp.Or(request.Subject, request.Mark.OrderID), maxProductName)
 	joins := metadata(tradeOf(request))
 	params := &sdk.CheckoutSessionCreateParams{
 		Params: sdk.Params{Metadata: joins},
@@ -73,7 +62,7 @@ func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionC
 		Customer: optional(request.Fields[fieldCustomer]), ClientReferenceID: optional(request.Mark.OrderID),
 		LineItems: []*sdk.CheckoutSessionCreateLineItemParams{{Quantity: sdk.Int64(1), PriceData: &sdk.CheckoutSessionCreateLineItemPriceDataParams{
 			Currency: sdk.String(strings.ToLower(request.Money.Currency)), UnitAmount: sdk.Int64(amount),
-			ProductData: &sdk.CheckoutSessionCreateLineItemPriceDataProductDataParams{Name: sdk.String(productNames(request)[0])},
+			ProductData: &sdk.CheckoutSessionCreateLineItemPriceDataProductDataParams{Name: sdk.String(name)},
 		}}},
 		PaymentIntentData: &sdk.CheckoutSessionCreatePaymentIntentDataParams{
 			Metadata: joins, Description: optional(description), ReceiptEmail: receiptEmail(request.Fields),

@@ -10,23 +10,6 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
-// createWithVariants tries a create call with each variant of its parameters, all under the same idempotency key. It
-// stops at the first response that is not an idempotency error.
-//
-// If the key is new, Stripe accepts the first variant. If the key was used before, perhaps by an earlier version of
-// payonce, Stripe responds with an idempotency error unless the parameters are the same as then. Trying each variant
-// thus finds the original parameters, which payonce does not store.
-func createWithVariants[Variant, Object any](create func(Variant) (Object, error), variants ...Variant) (object Object, err error) {
-	for _, variant := range variants {
-		object, err = create(variant)
-		var problem *sdk.Error
-		if !errors.As(err, &problem) || problem.Type != sdk.ErrorTypeIdempotency {
-			break
-		}
-	}
-	return object, err
-}
-
 // cardLimit is the parameter that restricts an intent to cards. Stripe has two such parameters, and each matches one
 // option of Stripe Elements (see the constants below). Stripe rejects a confirmation token if the intent's parameter
 // does not match the option that the shop's page used. The token does not reveal that option, so payonce has to guess.

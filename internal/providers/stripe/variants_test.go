@@ -40,15 +40,11 @@ func TestQueryFindsTheIntentOfEitherVariant(t *testing.T) {
 	require.Len(t, simulator.Trades(), 1)
 }
 
-func TestProductNameIsCutUnlessAnEarlierRequestSentMore(t *testing.T) {
+func TestProductNameIsCut(t *testing.T) {
 	t.Parallel()
-	s := newServer(t, map[string][]told{"POST /v1/checkout/sessions": {otherParameters, page("open")}})
+	s := newServer(t, map[string][]told{"POST /v1/checkout/sessions": {page("open")}})
 	request := by("checkout", order("order-1", 1000))
 	request.Subject = strings.Repeat("茶", 1000)
 	require.Equal(t, psp.Pending, s.provider.Charge(t.Context(), request).Verdict)
-	const name = "line_items[0][price_data][product_data][name]"
-	current, earlier := s.requests()[0], s.requests()[1]
-	require.Equal(t, current.key, earlier.key)
-	require.Equal(t, strings.Repeat("茶", 250), current.form.Get(name))
-	require.Equal(t, request.Subject, earlier.form.Get(name))
+	require.Equal(t, strings.Repeat("茶", 250), s.requests()[0].form.Get("line_items[0][price_data][product_data][name]"))
 }

@@ -201,7 +201,7 @@ func (p *Provider) resolveUsedInvoice(
 			Response: psp.Response{
 				Verdict: psp.Transient, Spent: true, Code: rejection.RespCode, Message: rejection.RespDesc,
 			},
-			InUse: true,
+			Collision: psp.InUse,
 		}
 	}
 	return result

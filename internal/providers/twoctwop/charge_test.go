@@ -160,7 +160,7 @@ func TestTakenNumber(t *testing.T) {
 	provider.Charge(t.Context(), order("order1", 1000))
 	other := provider.Charge(t.Context(), order("order1", 1001))
 	require.Equal(t, psp.Transient, other.Verdict)
-	require.True(t, other.Spent && other.InUse)
+	require.True(t, other.Spent && other.Collision == psp.InUse)
 	require.Equal(t, "9015", other.Code)
 	require.Empty(t, simulator.Ledger())
 }

@@ -10,14 +10,14 @@ package twoctwop
 import (
 	"cmp"
 	"crypto/rsa"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -102,11 +102,11 @@ func New(config Config) (*Provider, error) {
 			return nil, fmt.Errorf("2c2p: the %s is missing", setting.name)
 		}
 	}
-	private, err := parsePrivate(config.PrivateKey)
+	private, err := jwt.ParseRSAPrivateKeyFromPEM([]byte(config.PrivateKey))
 	if err != nil {
 		return nil, errors.New("2c2p: the private key is not an RSA key in PEM, PKCS#1 or PKCS#8")
 	}
-	public, err := parsePublic(config.PublicKey)
+	public, err := jwt.ParseRSAPublicKeyFromPEM([]byte(config.PublicKey))
 	if err != nil {
 		return nil, errors.New("2c2p: the 2C2P public key is not an RSA key in PEM, PKIX or a certificate")
 	}
@@ -146,43 +146,6 @@ func addresses(config Config) (base, maintenance string, err error) {
 		}
 	}
 	return base, maintenance, nil
-}
-
-func parsePrivate(text string) (*rsa.PrivateKey, error) {
-	block, _ := pem.Decode([]byte(text))
-	if block == nil {
-		return nil, errors.New("is not PEM")
-	}
-	if key, err := x509.ParsePKCS1PrivateKey(block.Bytes); err == nil {
-		return key, nil
-	}
-	parsed, err := x509.ParsePKCS8PrivateKey(block.Bytes)
-	if err != nil {
-		return nil, fmt.Errorf("read PKCS#8: %w", err)
-	}
-	key, ok := parsed.(*rsa.PrivateKey)
-	if !ok {
-		return nil, errors.New("is not an RSA key")
-	}
-	return key, nil
-}
-
-func parsePublic(text string) (*rsa.PublicKey, error) {
-	block, _ := pem.Decode([]byte(text))
-	if block == nil {
-		return nil, errors.New("is not PEM")
-	}
-	var parsed any
-	if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {
-		parsed = certificate.PublicKey
-	} else if parsed, err = x509.ParsePKIXPublicKey(block.Bytes); err != nil {
-		return nil, fmt.Errorf("read PKIX: %w", err)
-	}
-	key, ok := parsed.(*rsa.PublicKey)
-	if !ok {
-		return nil, errors.New("is not an RSA key")
-	}
-	return key, nil
 }
 
 // Name implements psp.Provider.

@@ -311,7 +311,7 @@ func (p *Provider) resolveUsedReference(
 		refusal.Verdict, refusal.Err = psp.InDoubt, reported.Err
 	}
 	if reported.Barred || reported.Verdict == psp.Terminal || reported.Verdict == psp.Pending { // the order is open or closed, so it is unpaid
-		refusal.Verdict, refusal.InUse = psp.Transient, true
+		refusal.Verdict, refusal.Collision = psp.Transient, psp.InUse
 	}
 	if reported.Verdict == psp.Succeeded && reported.Paid == request.Money {
 		return reported

@@ -208,7 +208,7 @@ func TestDuplicatesOfAnUnpaidOrder(t *testing.T) {
 	require.NotEqual(t, first.Next["code_url"], again.Next["code_url"], "a fresh code, which ends the old one")
 	other := order("order-1", 1000)
 	other.Subject = "Coffee"
-	require.True(t, provider.Charge(t.Context(), other).InUse)
+	require.Equal(t, psp.InUse, provider.Charge(t.Context(), other).Collision)
 	require.Equal(t, psp.NotFound, provider.Query(t.Context(), trade("order-1", 1000)).Verdict)
 	require.Empty(t, simulator.Ledger())
 	psptest.Control(t, server.URL+"/buyer", `{"provider":"wechat","out_trade_no":"order-1","action":"pay"}`, nil)
@@ -408,7 +408,7 @@ func TestCloseOrders(t *testing.T) {
 	require.Equal(t, psp.Terminal, asked.Verdict)
 	require.Equal(t, "CLOSED", asked.Code)
 	closed := provider.Charge(t.Context(), order("order-1", 1000))
-	require.True(t, closed.InUse)
+	require.Equal(t, psp.InUse, closed.Collision)
 	require.Equal(t, "ORDER_CLOSED", closed.Code)
 
 	provider.Charge(t.Context(), order("order-2", 1000))

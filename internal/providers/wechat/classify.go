@@ -61,67 +61,46 @@ var (
 
 // codes classifies the error codes. An unlisted code is in doubt. Some codes appear in two spellings, because WeChat
 // Pay's documentation has used both. docs/psp/wechat-reference.md lists the sources.
-var codes = map[string]outcomes{
-	// WeChat Pay itself does not know the outcome, so a status query is needed.
-	"SYSTEM_ERROR": {},
-	"SYSTEMERROR":  {},
-	"BANK_ERROR":   {},
-	"BANKERROR":    {},
-
-	// WeChat Pay says that the order is already paid, so a status query must find that payment.
-	codeOrderPaid: {},
-
-	// These are unexpected for a new order or refund, so a status query is needed.
-	codeOrderNotExist:       {},
-	codeOrderNotExistOld:    {},
-	"INVALID_TRANSACTIONID": {},
-
-	// The buyer is paying.
-	"USERPAYING": {charge: psp.Pending},
-
-	// Permanent rejections of charges and refunds.
-	codeInvalidRequest: refused,
-	"NO_AUTH":          refused,
-	"PARAM_ERROR":      refused,
-
-	// The merchant's balance is too low for a refund.
-	"NOT_ENOUGH": {charge: psp.Terminal, refund: psp.Terminal, again: true},
-
-	// Permanent rejections of charges.
-	"ACCOUNTERROR":     {charge: psp.Terminal},
-	"ACCOUNT_ERROR":    {charge: psp.Terminal},
-	"NOAUTH":           {charge: psp.Terminal},
-	"NOTENOUGH":        {charge: psp.Terminal},
-	"OPENID_MISMATCH":  {charge: psp.Terminal},
-	codeOrderClosedOld: {charge: psp.Terminal},
-	codeOrderClosed:    {charge: psp.Terminal},
-	codeNumberUsed:     {charge: psp.Terminal},
-	codeTradeError:     {charge: psp.Terminal},
-
-	// Permanent rejections of a payment code or of its reversal, as API v2 spells them.
-	"AUTHCODEEXPIRE":    {charge: psp.Terminal},
-	codeAuthCodeError:   {charge: psp.Terminal},
-	codeAuthCodeInvalid: {charge: psp.Terminal},
-	codeBuyerMismatch:   {charge: psp.Terminal},
-	codeOrderReversed:   {charge: psp.Terminal},
-	"NOTSUPORTCARD":     {charge: psp.Terminal},
-	"REVERSE_EXPIRE":    {charge: psp.Terminal},
-
-	// Permanent rejections of refunds.
-	codeResourceNotExists:   {refund: psp.Terminal},
-	"TRADE_OVERDUE":         {refund: psp.Terminal},
-	"USER_ACCOUNT_ABNORMAL": {refund: psp.Terminal},
-
-	// All of these codes prove that a charge was not processed. The two marked notProcessed prove the same for a
-	// refund. The others leave a refund in doubt: after a rate-limit code, for example, it may still be in progress.
-	"APPID_MCHID_NOT_MATCH": {charge: psp.Transient},
-	"FREQUENCY_LIMITED":     {charge: psp.Transient},
-	"MCH_NOT_EXISTS":        notProcessed,
-	"RATELIMIT_EXCEEDED":    {charge: psp.Transient},
-	"RULELIMIT":             {charge: psp.Transient},
-	"RULE_LIMIT":            {charge: psp.Transient},
-	"SIGN_ERROR":            notProcessed,
-}
+var codes = psp.IndexCodes(map[outcomes][]string{
+	{}: {
+		// WeChat Pay itself does not know the outcome, so a status query is needed.
+		"SYSTEM_ERROR", "SYSTEMERROR", "BANK_ERROR", "BANKERROR",
+		// WeChat Pay says that the order is already paid, so a status query must find that payment.
+		codeOrderPaid,
+		// These are unexpected for a new order or refund, so a status query is needed.
+		codeOrderNotExist, codeOrderNotExistOld, "INVALID_TRANSACTIONID",
+	},
+	{charge: psp.Pending}: {
+		// The buyer is paying.
+		"USERPAYING",
+	},
+	refused: {
+		// Permanent rejections of charges and refunds.
+		codeInvalidRequest, "NO_AUTH", "PARAM_ERROR",
+	},
+	{charge: psp.Terminal, refund: psp.Terminal, again: true}: {
+		// The merchant's balance is too low for a refund.
+		"NOT_ENOUGH",
+	},
+	{charge: psp.Terminal}: {
+		// Permanent rejections of charges.
+		"ACCOUNTERROR", "ACCOUNT_ERROR", "NOAUTH", "NOTENOUGH", "OPENID_MISMATCH", codeOrderClosedOld,
+		codeOrderClosed, codeNumberUsed, codeTradeError,
+		// Permanent rejections of a payment code or of its reversal, as API v2 spells them.
+		"AUTHCODEEXPIRE", codeAuthCodeError, codeAuthCodeInvalid, codeBuyerMismatch, codeOrderReversed,
+		"NOTSUPORTCARD", "REVERSE_EXPIRE",
+	},
+	{refund: psp.Terminal}: {
+		// Permanent rejections of refunds.
+		codeResourceNotExists, "TRADE_OVERDUE", "USER_ACCOUNT_ABNORMAL",
+	},
+	{charge: psp.Transient}: {
+		// These codes prove that a charge was not processed, but leave a refund in doubt: after a rate-limit code, for
+		// example, it may still be in progress.
+		"APPID_MCHID_NOT_MATCH", "FREQUENCY_LIMITED", "RATELIMIT_EXCEEDED", "RULELIMIT", "RULE_LIMIT",
+	},
+	notProcessed: {"MCH_NOT_EXISTS", "SIGN_ERROR"},
+})
 
 // tradeStates maps a trade_state to an outcome (WeChat Pay docs, pages 4012791859 and 4012556352). An unlisted state
 // is in doubt. REFUND means that the order was paid and then partly or fully refunded.

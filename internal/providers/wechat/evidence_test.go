@@ -79,7 +79,7 @@ func TestReferenceOfAnEarlierChargeIsInUseUnlessPaid(t *testing.T) {
 		request.Subject, request.Mark = "Green tea", psp.Mark{ChargeID: "ch_" + strings.Repeat("a", 32)}
 		result := provider.Charge(t.Context(), request)
 		require.Equal(t, verdict, result.Verdict, action)
-		require.Equal(t, verdict == psp.Transient, result.InUse, action)
+		require.Equal(t, verdict == psp.Transient, result.Collision == psp.InUse, action)
 	}
 }
 

@@ -152,7 +152,7 @@ func (p *Provider) examineCodeRejection(
 		// An order at WeChat Pay already has this reference. That order cannot count as this charge, because it is
 		// neither paid with the requested amount nor waiting for the buyer's password. So the charge must be retried
 		// under a new reference.
-		rejection.Verdict, rejection.InUse, rejection.Spent = psp.Transient, true, true
+		rejection.Verdict, rejection.Collision, rejection.Spent = psp.Transient, psp.InUse, true
 	}
 	return rejection
 }

@@ -41,6 +41,7 @@ type setup struct {
 func (a Adapter) setup(t *testing.T) *setup {
 	t.Helper()
 	provider, simulator, cut := a.New(t)
+	provider = strict{provider, t}
 	s := &setup{provider, simulator, cut, a.Charge, psp.Trade{Method: a.Charge.Method, Money: a.Charge.Money, StartedAt: time.Now()}}
 	s.renumber()
 	return s

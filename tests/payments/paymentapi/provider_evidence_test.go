@@ -200,7 +200,7 @@ func TestProviderMessageKeepsNoBuyersData(t *testing.T) {
 	}
 }
 
-func TestRetentionErasesALateMessage(t *testing.T) {
+func TestErasedChargeTakesNoLateMessage(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayQR)
 	p.start()
@@ -208,7 +208,5 @@ func TestRetentionErasesALateMessage(t *testing.T) {
 	merchant, chargeID := p.findOnlyCharge()
 	p.exec(`SELECT payments.record_evidence($1, 'order1', $2, '{"result": "closed", "message": "Mei Lin"}')`,
 		merchant, chargeID)
-	require.Equal(t, 1, p.countMentions("Mei Lin"))
-	p.applyRetention(25 * time.Hour)
 	require.Zero(t, p.countMentions("Mei Lin"))
 }

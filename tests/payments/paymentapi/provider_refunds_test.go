@@ -109,6 +109,18 @@ func TestRejectionAfterAPortalRefundAdvisesNoRepayment(t *testing.T) {
 	}
 }
 
+func TestStripesCodesForADisputeAndALowBalance(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.complete()
+	p.declineRefund("insufficient_funds")
+	p.expect(p.refund("k1", "r1"), http.StatusPaymentRequired, "retry", "new_key")
+	require.Contains(t, p.expectActions("refund_failed refund_again"), "too little money")
+	p.declineRefund("charge_for_pending_refund_disputed")
+	got := p.expect(p.refund("k2", "r1"), http.StatusPaymentRequired, "retry", "never")
+	require.Contains(t, got.field(t, "detail"), "may have gone back already")
+}
+
 func TestOwnRefundDoesNotExplainARejection(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(_ *testing.T, p *purchase) {
@@ -142,7 +154,6 @@ func TestWeChatRefundLimitsAreFinal(t *testing.T) {
 		p := newPurchase(t, wechatQR)
 		p.complete()
 		p.age(366 * 24 * time.Hour)
-		p.declineRefund("INVALID_REQUEST")
 		p.expect(p.refund("k1", "r1"), http.StatusPaymentRequired, "retry", "never", "provider_code", "TRADE_OVERDUE")
 	})
 	t.Run("fifty refunds", func(t *testing.T) {
