@@ -17,15 +17,16 @@ import (
 
 func TestGeneratedCases(t *testing.T) {
 	t.Parallel()
+	shorten := strings.NewReplacer("provider's merchant portal", "portal", "payment provider", "provider")
 	var rows [][]string
 	for _, kind := range casetext.Kinds() {
 		text := casetext.Describe(i18n.Locale{}, casetext.Case{Kind: kind, OrderID: "1001"})
-		rows = append(rows, []string{"`" + kind + "`", text.Happened, text.ToDo})
+		rows = append(rows, []string{"`" + kind + "`", shorten.Replace(text.Happened), shorten.Replace(text.ToDo)})
 	}
 	rules, err := os.ReadFile("testdata/cases.md.in")
 	require.NoError(t, err)
 	kinds := generated.Table([]string{"kind", "what happened", "what to do"}, rows)
-	generated.Page(t, "cases", "Kinds of cases", kinds, string(rules))
+	generated.Page(t, "cases", "Kinds of cases", "The *portal* is the provider's merchant portal.", kinds, string(rules))
 }
 
 func TestGeneratedRunbook(t *testing.T) {

@@ -126,7 +126,7 @@ func TestLinksOfTheReleaseArchive(t *testing.T) {
 
 func TestReadmeCountsTheFaultsOfTheChaosRuns(t *testing.T) {
 	t.Parallel()
-	runs, err := os.ReadFile("reliability/README.md")
+	runs, err := os.ReadFile("guarantees.md")
 	require.NoError(t, err)
 	faults := 0
 	for _, count := range regexp.MustCompile(`\d+`).FindAll(regexp.MustCompile(`faults injected.*`).Find(runs), -1) {

@@ -73,7 +73,7 @@ func TestSite(t *testing.T) {
 	await(`[...document.querySelectorAll("pre")].every(pre => pre.scrollWidth <= pre.clientWidth)`)
 
 	for query, page := range map[string]string{
-		"out_trade_no":                "docs/api.html#finding-a-charge-by-out_trade_no",
+		"out_trade_no":                "docs/reference/client.html#finding-a-charge-by-out_trade_no",
 		"outcome_unknown":             "docs/problems.html#outcome_unknown",
 		"latency":                     "docs/benchmarks.html",
 		"key expiry":                  "docs/concepts.html#key-expiry",

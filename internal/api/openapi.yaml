@@ -1084,7 +1084,7 @@ webhooks:
       operationId: receiveEvent
       summary: Receive an event
       description: |
-        payonce sends each event to your endpoint at least once. If the endpoint has a secret, the request is signed as
+        payonce sends each event to your endpoint at least once. The request is signed as
         https://www.standardwebhooks.com describes. docs/webhooks.md says how to handle repeated and late events.
       security: []
       parameters:
@@ -1447,8 +1447,7 @@ components:
             is on its way back, or payonce will send it. `refunded`: refunds, recorded repayments and lost disputes
             have returned every payment, also a late one. `under_review`: staff or the bank must decide, as after a
             dispute or a failed refund. `resolved`: staff have written off what is left of the payment. Treat any
-            other value as `under_review`. Lists omit the field, and so does a server whose database awaits
-            `payonce migrate`.
+            other value as `under_review`. Lists omit the field.
         refused_at: { type: string, format: date-time, description: When you refused the order. }
         disputed: { type: integer, format: int64, minimum: 1, description: 'How much the buyer''s bank took back; left out if nothing, or once it was won.' }
         expires_at: { type: string, format: date-time, description: When the order closes if it is not paid; left out if it never does. }
@@ -1544,6 +1543,7 @@ components:
           minProperties: 1
           additionalProperties: { type: string }
         failure_code: { type: string, description: The provider's reason. }
+        provider_message: { type: string, description: The provider's explanation. It is erased with the order's data. }
         advice_code: { type: string, description: 'Stripe''s advice after a decline: try_again_later, do_not_try_again or confirm_card_data.' }
         saved_payment_method: { type: string, description: 'The card that a successful charge with setup_future_usage has saved. Send it as payment_method. It is absent if the buyer paid in another way.' }
         created_at: { type: string, format: date-time }
@@ -1578,6 +1578,7 @@ components:
         trade_no: { type: string, description: The provider's ID of the refund. }
         manual: { type: boolean, description: "True for a repayment outside the provider that an operator recorded. trade_no is then the operator's reference." }
         failure_code: { type: string, description: The provider's reason. }
+        provider_message: { type: string, description: The provider's explanation. It is erased with the order's data. }
         created_at: { type: string, format: date-time }
     Dispute:
       type: object
@@ -1712,7 +1713,7 @@ components:
         sku: { type: string, description: 'The SKU that is unknown, short or out of range.' }
         reserved: { type: integer, format: int64, minimum: 0, description: "With stock_out_of_range: the units that open charges hold." }
         provider_code: { type: string, description: The provider's code. }
-        provider_message: { type: string, description: The provider's explanation. }
+        provider_message: { type: string, description: With field_invalid. The provider's explanation. }
         advice_code: { type: string, description: 'Stripe''s advice after a decline: try_again_later, do_not_try_again or confirm_card_data.' }
         amount:
           type: integer

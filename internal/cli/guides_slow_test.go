@@ -74,7 +74,7 @@ func TestGuides(t *testing.T) {
 	const withOwnKey = `key=$(payonce apikey create --merchant tea-shop)` + "\n"
 	chargeWithOwnKey := strings.ReplaceAll(charge, "sk_dev_payonce", "'$key'")
 	for name, script := range map[string]string{
-		"stock and webhooks": "start payonce dev\n" + charge + awaitPaid + read("webhooks.md", "events resend") + read("api.md", "/v1/stock") +
+		"stock and webhooks": "start payonce dev\n" + charge + awaitPaid + read("webhooks.md", "events resend") + read("reference/client.md", "/v1/stock") +
 			`await 'payonce stock show tea --csv | grep ^tea,8,0,8'`,
 		"second merchant": read("merchants.md", "payonce dev") + withOwnKey + chargeWithOwnKey + awaitPaid +
 			strings.ReplaceAll(read("merchants.md", "orders show"), "1001", "order-1") +

@@ -15,5 +15,5 @@ func TestGeneratedFindings(t *testing.T) {
 		rows = append(rows, []string{"`" + string(code) + "`", fmt.Sprint(entry.severity), entry.why, entry.do})
 	}
 	generated.Page(t, "doctor", "Findings of `payonce doctor`",
-		generated.Table([]string{"finding", "severity", "why it matters", "what to do"}, rows))
+		generated.GroupedTable([]string{"finding", "severity", "why it matters", "what to do"}, rows))
 }

@@ -12,9 +12,7 @@ import (
 func TestGeneratedStateDiagrams(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
-	blocks := []string{"Drawn from the [transition table](../../sql/payments/movements/list_transitions.sql). Each arrow names the " +
-		"[evidence](orders.md#evidence) that moves an attempt; all other evidence changes nothing. The API shows `unsent`, " +
-		"`refused`, `closed` and `returned` as `failed`. A dispute that `succeeded` is lost for the merchant, a `refused` one is won."}
+	var blocks []string
 	for _, kind := range []string{"Charge", "Refund", "Dispute"} {
 		var arrows string
 		var ambiguous bool
@@ -23,7 +21,7 @@ func TestGeneratedStateDiagrams(t *testing.T) {
 			       count(*) <> count(DISTINCT (s, evidence))
 			  FROM payments.list_transitions(), unnest(states) AS s WHERE lower($1) = ANY (kinds)`, kind).Scan(&arrows, &ambiguous))
 		require.False(t, ambiguous, "two rows for one state and evidence")
-		blocks = append(blocks, "## "+kind, "```mermaid\nstateDiagram-v2\n    [*] --> processing\n"+arrows+"```")
+		blocks = append(blocks, "### "+kind, "```mermaid\nstateDiagram-v2\n    [*] --> processing\n"+arrows+"```")
 	}
-	generated.Page(t, "states", "States of charges, refunds and disputes", blocks...)
+	generated.Passage(t, "docs/reference/orders.md", blocks...)
 }

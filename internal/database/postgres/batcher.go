@@ -37,7 +37,7 @@ const (
 )
 
 // Batcher lets concurrent calls share a round trip and a commit. A call never waits for others to arrive: a batch
-// consists of the calls that queued while the connections were busy. docs/decisions/0008-batching.md has the rules.
+// consists of the calls that queued while the connections were busy. docs/architecture.md has the rules.
 type Batcher struct {
 	pool *pgxpool.Pool
 	// usualLanes is how many transactions (lanes) normally run at the same time. An additional transaction starts only

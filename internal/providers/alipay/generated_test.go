@@ -18,7 +18,6 @@ func TestGeneratedCodes(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + code + "`", codes[code].charge.String(), refund})
 	}
-	generated.Page(t, "alipay-codes", "Alipay result codes",
-		"The [Alipay reference](../psp/alipay-reference.md#result-codes) explains the outcomes and lists the sources.",
-		generated.Table([]string{"code", "charge", "refund"}, rows))
+	generated.Passage(t, "docs/psp/alipay-reference.md",
+		generated.GroupedTable([]string{"code", "charge", "refund"}, rows))
 }

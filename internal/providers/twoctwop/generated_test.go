@@ -13,15 +13,14 @@ import (
 func TestGeneratedCodes(t *testing.T) {
 	t.Parallel()
 	const docs = "https://developer.2c2p.com/docs/"
-	generated.Page(t, "2c2p-codes", "2C2P response codes",
-		"`terminal` is a decline (402) if it is about the buyer or the card (otherwise 400 or 502), and `transient` can be retried (503). A code that is not listed is in doubt.",
-		"## Token requests", "See [API response codes]("+docs+"api-response-code).",
+	generated.Passage(t, "docs/psp/2c2p-reference.md",
+		"### Token requests", "See [API response codes]("+docs+"api-response-code).",
 		groupByOutcome(codes, func(v outcomes) psp.Verdict { return v.token }),
-		"## Payments", "See [payment response codes]("+docs+"response-code-payment). Of the terminal codes, "+
+		"### Payments", "See [payment response codes]("+docs+"response-code-payment). Of the terminal codes, "+
 			strings.Join(pageEnded, ", ")+" end a charge at once; the others only after its page has expired. "+
 			strings.Join(mismatchCodes, ", ")+" mean a payment of another amount or with a condition, and open a case.",
 		groupByOutcome(codes, func(v outcomes) psp.Verdict { return v.payment }),
-		"## Refunds and voids", "See [result codes]("+docs+"reference-codes-payment-action-result-code).",
+		"### Refunds and voids", "See [result codes]("+docs+"reference-codes-payment-action-result-code).",
 		groupByOutcome(codes, func(v outcomes) psp.Verdict { return v.refund }),
 		"After result 00, the [status]("+docs+"response-code-payment-maintenance-status-code) decides.",
 		groupByOutcome(statuses, func(v psp.Verdict) psp.Verdict { return v }))

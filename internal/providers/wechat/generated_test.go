@@ -19,10 +19,9 @@ func TestGeneratedCodes(t *testing.T) {
 		}
 		rows = append(rows, []string{"`" + code + "`", codes[code].charge.String(), refund})
 	}
-	generated.Page(t, "wechat-codes", "WeChat Pay result codes",
-		"The [WeChat Pay reference](../psp/wechat-reference.md#result-codes) explains the outcomes and lists the sources.",
-		generated.Table([]string{"code", "charge", "refund"}, rows),
-		"## States", tabulateStates("`trade_state` of an order", tradeStates), tabulateStates("`status` of a refund", refundStates))
+	generated.Passage(t, "docs/psp/wechat-reference.md",
+		generated.GroupedTable([]string{"code", "charge", "refund"}, rows),
+		tabulateStates("`trade_state` of an order", tradeStates), tabulateStates("`status` of a refund", refundStates))
 }
 
 func tabulateStates(title string, states map[string]psp.Verdict) string {
@@ -30,5 +29,5 @@ func tabulateStates(title string, states map[string]psp.Verdict) string {
 	for _, state := range slices.Sorted(maps.Keys(states)) {
 		rows = append(rows, []string{"`" + state + "`", states[state].String()})
 	}
-	return generated.Table([]string{title, "outcome"}, rows)
+	return generated.GroupedTable([]string{title, "outcome"}, rows)
 }

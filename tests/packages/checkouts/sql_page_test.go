@@ -13,10 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The webhook recipe of docs/once.md, after a receiver with the default TTL has credited some payments.
+// The webhook recipe of docs/jobs.md, after a receiver with the default TTL has credited some payments.
 func TestLateWebhooksCreditNothing(t *testing.T) {
 	t.Parallel()
-	page := readFile(t, "docs/once.md")
+	page := readFile(t, "docs/jobs.md")
 	d := newDatabase(t, `CREATE TABLE orders (id text PRIMARY KEY, paid_at timestamptz, credits int DEFAULT 0);
 		CREATE FUNCTION count_credit() RETURNS trigger LANGUAGE plpgsql AS
 		'BEGIN NEW.credits := OLD.credits + 1; RETURN NEW; END';

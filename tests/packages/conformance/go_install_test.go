@@ -33,8 +33,8 @@ func TestInstallGo(t *testing.T) {
 	p.run("mkdir fetched; cd fetched; go mod init fetched; cp ../main.go .\n" +
 		p.readSpan("clients/go/README.md", "go get") + "\n" + install + "go build")
 
-	// Build and run the app in clients/go/docs/gin.md, with the same dependency versions as the tutorial apps.
-	source := p.readBlock("clients/go/docs/gin.md", "gin.Default()")
+	// Build and run the app in clients/go/docs/frameworks.md, with the same dependency versions as the tutorial apps.
+	source := p.readBlock("clients/go/docs/frameworks.md", "gin.Default()")
 	p.write("gin/main.go", source)
 	p.run(`cd gin; cp "$ROOT"/tests/packages/conformance/frameworks/go/go.* .
 		go mod edit -module shop -dropreplace github.com/payonce/payonce/clients/go -droprequire github.com/payonce/payonce/clients/go
@@ -137,7 +137,7 @@ func main() {
 func checkGoRouteRecipes(t *testing.T, p *project) {
 	source := goRecipesApp + p.readBlock("clients/go/docs/jobs.md", "func payOut")
 	for _, text := range []string{"func basketOwner", "var withoutPassword", "var retryLostRaces", "func newMiddleware"} {
-		source += p.readBlock("clients/go/docs/options.md", text)
+		source += p.readBlock("clients/go/docs/nethttp.md", text)
 	}
 	p.write("recipes/main.go", source)
 	p.run("cd recipes; go build")

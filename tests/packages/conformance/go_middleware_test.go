@@ -152,10 +152,10 @@ func TestGoTransactionInMiddleware(t *testing.T) {
 	t.Parallel()
 	const adapters, recipe = `"github.com/payonce/payonce/clients/go/`, "func inTransaction"
 	echo := fmt.Sprintf(goPrintedApp, goPgxImports+`"github.com/labstack/echo/v4"; `+adapters+`guardecho"`,
-		goEchoApp, readGoBlock(t, "docs/echo.md", recipe))
+		goEchoApp, readGoBlock(t, "docs/frameworks.md", "echo.MiddlewareFunc"))
 	for name, source := range map[string]string{
 		"Gin": fmt.Sprintf(goPrintedApp, `"github.com/gin-gonic/gin"; "gorm.io/gorm"; "gorm.io/driver/postgres"; `+
-			adapters+`guardgin"; `+adapters+`guardgorm"`, goGinApp, readGoBlock(t, "docs/gin.md", recipe)),
+			adapters+`guardgin"; `+adapters+`guardgorm"`, goGinApp, readGoBlock(t, "docs/frameworks.md", recipe)),
 		"Echo 4": echo,
 		"Echo 5": strings.NewReplacer("echo/v4", "echo/v5", "guardecho", "guardecho5", "echo.Context", "*echo.Context").
 			Replace(echo),

@@ -72,7 +72,7 @@ func TestNodeNestInterceptorTransaction(t *testing.T) {
 		import { DataSource } from 'typeorm'
 		import { Guard } from 'payonce'
 		import { Idempotent } from 'payonce/nestjs'
-		` + p.readBlock(nodeDocs+"nestjs.md", "class TransactionInterceptor") + `
+		` + p.readBlock(nodeDocs+"frameworks.md", "class TransactionInterceptor") + `
 		const insert = (req: any) => req.manager.query('INSERT INTO orders VALUES ($1)', [req.body.item])
 		@Controller() @UseInterceptors(TransactionInterceptor)
 		class Outer { @Post('outer') @Idempotent({ scope: 'shop' }) create (@Req() req: any) { return insert(req) } }
@@ -98,7 +98,7 @@ func TestNodeQuickStartsSurviveARestart(t *testing.T) {
 	p, server := newLinkedProject(t, "tests/packages/conformance"), startServer(t)
 	p.db = server.Empty(t)
 	p.write("main.mjs", p.readBlock(nodeReadme, " added\n"))
-	p.compileNest(p.readBlock(nodeDocs+"nestjs.md", "NestFactory"))
+	p.compileNest(p.readBlock(nodeDocs+"frameworks.md", "NestFactory"))
 	p.run("npx --no payonce-guard install; " + p.readBlock(nodeReadme, "CREATE TABLE"))
 	apps := map[*target]request{}
 	for _, file := range []string{"main.mjs", "main.js"} {

@@ -11,9 +11,9 @@ import (
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
 
-// checkNestQuickStart type-checks, compiles and runs the app in docs/nestjs.md, using the installed package.
+// checkNestQuickStart type-checks, compiles and runs the app in docs/frameworks.md, using the installed package.
 func checkNestQuickStart(t *testing.T, p *project) {
-	source := p.readBlock(nodeDocs+"nestjs.md", "NestFactory")
+	source := p.readBlock(nodeDocs+"frameworks.md", "NestFactory")
 	require.LessOrEqual(t, strings.Count(source, " added\n"), 5)
 	p.write("nest/app/main.ts", source)
 	p.run(`ln -s "$MODULES" nest/node_modules; mkdir nest/app/node_modules; cp -R node_modules/payonce nest/app/node_modules

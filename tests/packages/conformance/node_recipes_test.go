@@ -49,7 +49,7 @@ func (p *project) checkNextMigration() {
 func TestNodeKnexRecipe(t *testing.T) {
 	t.Parallel()
 	p := newLinkedProject(t, "tests/packages/conformance")
-	p.write("migrations/1.js", p.readBlock(nodeDocs+"migrations.md", "// Knex"))
+	p.write("migrations/1.js", p.readBlock(nodeDocs+"setup.md", "// Knex"))
 	p.write("knexfile.js", `module.exports = {
 		development: { client: 'pg', connection: process.env.DATABASE_URL },
 		test: { client: 'better-sqlite3', connection: { filename: 'test.db' }, useNullAsDefault: true }
@@ -72,7 +72,7 @@ func TestNodeTypeORMRecipe(t *testing.T) {
 	for _, name := range []string{"typeorm", "typeorm0.3"} {
 		t.Run(name, func(t *testing.T) {
 			p := newLinkedProject(t, "tests/packages/conformance")
-			p.write("migrations/1.ts", p.readBlock(nodeDocs+"migrations.md", "// TypeORM"))
+			p.write("migrations/1.ts", p.readBlock(nodeDocs+"setup.md", "// TypeORM"))
 			p.run(`ln -sfn "$MODULES/` + name + `" node_modules/typeorm
 				node_modules/.bin/tsc --strict --skipLibCheck --module nodenext --target es2022 --types node migrations/1.ts`)
 			for file, options := range map[string]string{"postgres.js": "type: 'postgres', url: process.env.DATABASE_URL", "sqlite.js": "type: 'better-sqlite3', database: 'test.db'"} {
@@ -109,7 +109,7 @@ func TestNodePrismaRecipe(t *testing.T) {
 		}
 		export default { experimental: { adapter: true }, engine: 'js', adapter: async () => new WholeScripts({ connectionString: process.env.DATABASE_URL }) }`)
 	p.write("prisma/schema.prisma", "datasource db {\n  provider = \"postgresql\"\n  url = env(\"DATABASE_URL\")\n}\n")
-	recipe := p.readBlock(nodeDocs+"migrations.md", "# Prisma")
+	recipe := p.readBlock(nodeDocs+"setup.md", "# Prisma")
 	const deploy = "npx --no prisma migrate deploy\n"
 	const next = `sleep 1; folder=prisma/migrations/$(date -u +%Y%m%d%H%M%S)_next; mkdir "$folder"
 		echo "` + nextMigration + `" >"$folder/migration.sql"; `
@@ -123,7 +123,7 @@ func TestNodePrismaRecipe(t *testing.T) {
 func TestNodeJestRecipe(t *testing.T) {
 	t.Parallel()
 	p := newLinkedProject(t, "tests/packages/conformance")
-	p.write("setup.js", p.readBlock(nodeDocs+"testing.md", "useStandIn"))
+	p.write("setup.js", p.readBlock(nodeDocs+"setup.md", "useStandIn"))
 	p.write("charges.test.js", `
 		jest.mock('pg')
 		const pool = new (require('pg').Pool)()
@@ -222,7 +222,7 @@ func TestNodeBrowserRecipes(t *testing.T) {
 		class App {}
 		NestFactory.create(App).then((app) => {
 			const config = new DocumentBuilder().build()
-			`+p.readBlock(nodeDocs+"nestjs.md", "addGuardResponses")+p.readBlock(nodeDocs+"express.md", "cors({")+`
+			`+p.readBlock(nodeDocs+"frameworks.md", "addGuardResponses")+p.readBlock(nodeDocs+"express.md", "cors({")+`
 			return app.listen(process.env.PORT!, '127.0.0.1')
 		})`)
 	p.run(`npx --no payonce-guard install; cp "$ROOT/tests/packages/conformance/frameworks/nestjs/tsconfig.json" .; node_modules/.bin/tsc`)

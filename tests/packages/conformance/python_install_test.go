@@ -120,7 +120,7 @@ func checkDjangoExamples(t *testing.T, p *project) {
 	p.write("web/shop/views.py", views)
 	p.write("web/shop/middleware.py", readFile(t, "../../../clients/python/tests/project/shop/middleware.py"))
 	p.write("web/shop/models.py", "from django.db import models\nclass Order(models.Model):\n    reference = models.TextField()\n")
-	p.write("web/shop/migrations/0001_guard.py", p.readBlock(pythonPages+"migrations.md", "InstallGuard"))
+	p.write("web/shop/migrations/0001_guard.py", p.readBlock(pythonPages+"setup.md", "InstallGuard"))
 	p.write("web/config/urls.py", `from django.urls import path
 from shop import views
 urlpatterns = [path("plain", views.create_order), path("rest", views.OrderView.as_view())]`)
@@ -175,7 +175,7 @@ DATABASES = {"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memor
 // install command.
 func checkPythonMigrations(p *project) {
 	p.write("alembic.ini", "[alembic]\nscript_location = changes\n")
-	p.write("changes/versions/1.py", p.readBlock(pythonPages+"migrations.md", "install_guard")+"revision, down_revision = '1', None\n")
+	p.write("changes/versions/1.py", p.readBlock(pythonPages+"setup.md", "install_guard")+"revision, down_revision = '1', None\n")
 	p.write("changes/env.py", `import os, sqlalchemy
 from alembic import context
 with sqlalchemy.create_engine("postgresql+psycopg:" + os.environ["DATABASE_URL"].split(":", 1)[1]).begin() as conn:

@@ -82,11 +82,11 @@ func TestABrokenGuardIsCaught(t *testing.T) {
 	require.Contains(t, strings.Join(report.Broken(), "\n"), "every extra payment")
 }
 
-// The figures in docs/reliability/README.md must match the JSON reports next to it. Each report must come from a run
+// The figures in docs/guarantees.md must match the JSON reports in docs/reliability. Each report must come from a run
 // of at least ten minutes.
 func TestPage(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/reliability/README.md")
+	page, err := os.ReadFile("../../../docs/guarantees.md")
 	require.NoError(t, err)
 	written, err := chaos.Page(string(page), "../../../docs/reliability")
 	require.NoError(t, err)

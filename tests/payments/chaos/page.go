@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// These marker lines enclose the generated figures in docs/reliability/README.md.
+// These marker lines enclose the generated figures in docs/guarantees.md.
 const (
 	figuresBegin = "<!-- Written by `go run ./tests/payments/chaos/run render` from docs/reliability/*.json. -->\n"
 	figuresEnd   = "<!-- End of what is written. -->\n"
@@ -71,7 +71,7 @@ func renderRuns(reports []Report) string {
 	row("requests checked", func(r Report) any { return r.Requests })
 	row("orders", func(r Report) any { return r.Orders })
 	row("faults injected", func(r Report) any { return r.FaultCount() })
-	row("[tolerated deviations](../reliability.md#exemptions)", func(r Report) any { return len(r.Exemptions) })
+	row("[tolerated deviations](#tolerated-deviations)", func(r Report) any { return len(r.Exemptions) })
 	return out.String()
 }
 

@@ -72,10 +72,10 @@ func command() *cobra.Command {
 func renderCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "render",
-		Short: "Write the figures of docs/reliability/*.json into docs/reliability/README.md",
+		Short: "Write the figures of docs/reliability/*.json into docs/guarantees.md",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			const path = "docs/reliability/README.md"
+			const path = "docs/guarantees.md"
 			page, err := os.ReadFile(path)
 			if err != nil {
 				return fmt.Errorf("read the page: %w", err)

@@ -70,9 +70,9 @@ func TestMigrations(t *testing.T) {
 		create func(p *project, name, up string)
 		run    migrator
 	}{
-		"goose":                               {readBlock("migrations.md", "+goose"), createForGoose, runGoose},
-		"golang-migrate":                      {readBlock("migrations.md", ".up.sql"), createForMigrate, runMigrate(false)},
-		"golang-migrate with many statements": {readBlock("migrations.md", ".up.sql"), createForMigrate, runMigrate(true)},
+		"goose":                               {readBlock("setup.md", "+goose"), createForGoose, runGoose},
+		"golang-migrate":                      {readBlock("setup.md", ".up.sql"), createForMigrate, runMigrate(false)},
+		"golang-migrate with many statements": {readBlock("setup.md", ".up.sql"), createForMigrate, runMigrate(true)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newProject(t)

@@ -22,7 +22,7 @@ func TestSwag(t *testing.T) {
 	dir := t.TempDir()
 	writeFile(t, dir, "go.mod", "module shop\n")
 	writeFile(t, dir, "main.go", "package main\n\n// @title Shop\nfunc main() {}\n\n// @Success 201 {string} string \"Created\"\n"+
-		readBlock("options.md", "@Param")+"// @Router /orders [post]\nfunc createOrder() {}\n")
+		readBlock("nethttp.md", "@Param")+"// @Router /orders [post]\nfunc createOrder() {}\n")
 	parser := swag.New(swag.SetStrict(true))
 	require.NoError(t, parser.ParseAPI(dir, "main.go", 1))
 	operation := parser.GetSwagger().Paths.Paths["/orders"].Post
@@ -72,7 +72,7 @@ func main() {
 	gin.SetMode(gin.ReleaseMode)
 	config := cors.DefaultConfig()
 	config.AllowOrigins = []string{"https://shop.test"}
-`+readBlock("gin.md", "AddAllowHeaders")+`
+`+readBlock("frameworks.md", "AddAllowHeaders")+`
 	router := gin.New()
 	router.Use(guardgin.StoreResponses, cors.New(config))
 	send := func(method, key, body, header string) {

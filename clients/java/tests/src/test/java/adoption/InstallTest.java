@@ -43,9 +43,9 @@ class InstallTest {
 
     @BeforeAll
     static void copyRecipes() {
-        Manual.compile("V2__Install_payonce", Manual.readBlock("docs/spring.md", "BaseJavaMigration"));
-        Manual.writeResource("changelog.yaml", Manual.readBlock("docs/spring.md", "databaseChangeLog"));
-        Manual.writeResource("install.properties", Manual.readBlock("docs/spring.md", "initialize-schema"));
+        Manual.compile("V2__Install_payonce", Manual.readBlock("docs/setup.md", "BaseJavaMigration"));
+        Manual.writeResource("changelog.yaml", Manual.readBlock("docs/setup.md", "databaseChangeLog"));
+        Manual.writeResource("install.properties", Manual.readBlock("docs/setup.md", "initialize-schema"));
     }
 
     /** The transaction never commits, because the server's other databases need the role that it hides. */
@@ -146,7 +146,7 @@ class InstallTest {
         Database database = Database.createEmpty();
         Files.writeString(Files.createDirectories(folder.resolve("META-INF/payonce")).resolve("guard.sql"),
             GuardSql.readScript("guard"));
-        Files.writeString(folder.resolve("changelog.yaml"), Manual.readBlock("docs/spring.md", "databaseChangeLog")
+        Files.writeString(folder.resolve("changelog.yaml"), Manual.readBlock("docs/setup.md", "databaseChangeLog")
             + "  - changeSet: {id: orders, author: shop, changes: [{sql: {sql: '" + Database.ORDERS + "'}}]}");
         runLiquibase(database.source(), folder, 0);
         assertThat(database.count("public.orders") + database.count("guard.idempotency_keys")).isZero();
