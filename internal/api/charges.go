@@ -32,8 +32,9 @@ type chargeBody struct {
 	// DebitInProgress says that a pending charge waits for the bank, not for the buyer to pay.
 	DebitInProgress bool `json:"debit_in_progress,omitempty"`
 	// AwaitingFunds says that the buyer has submitted the payment, and that its money has yet to arrive.
-	AwaitingFunds bool   `json:"awaiting_funds,omitempty"`
-	FailureCode   string `json:"failure_code,omitempty"`
+	AwaitingFunds   bool   `json:"awaiting_funds,omitempty"`
+	FailureCode     string `json:"failure_code,omitempty"`
+	ProviderMessage string `json:"provider_message,omitempty"`
 	// AdviceCode is the provider's advice on retrying a declined charge.
 	AdviceCode string `json:"advice_code,omitempty"`
 	// SavedMethod is the provider's ID of the payment method that the charge has saved.
@@ -49,7 +50,7 @@ func chargeBodyOf(charge payments.Movement) chargeBody {
 		Status: charge.Status, Amount: charge.Money.Amount, Currency: charge.Money.Currency, TradeNo: charge.TradeNo,
 		Number: charge.Number, PayableUntil: until.UTC(), NextAction: next, FailureCode: charge.FailureCode, CreatedAt: charge.CreatedAt.UTC(),
 		DebitInProgress: charge.Debiting, AwaitingFunds: charge.Submitted, Metadata: charge.Metadata,
-		AdviceCode: charge.Advice, SavedMethod: charge.SavedMethod,
+		AdviceCode: charge.Advice, SavedMethod: charge.SavedMethod, ProviderMessage: charge.FailureMessage,
 	}
 }
 
@@ -127,6 +128,7 @@ func (api *API) readCharge(fields *fields, guarded guard.Request) (payments.Char
 }
 
 // Stored builds the response for a finished charge or refund. It is stored with the key and replayed on every retry.
+// An erasure cannot change it, so it lacks the provider's message.
 func Stored(m payments.Movement) (guard.Response, error) {
 	if m.Kind == payments.Refund {
 		return storedRefund(m)
@@ -141,8 +143,7 @@ func storedCharge(charge payments.Movement) (guard.Response, error) {
 		if charge.NeedsBuyer {
 			p.Problem = buyerRequired.Problem()
 		}
-		p.OrderID, p.ChargeID = charge.OrderID, charge.ID
-		p.ProviderCode, p.ProviderMessage = charge.FailureCode, charge.FailureMessage
+		p.OrderID, p.ChargeID, p.ProviderCode = charge.OrderID, charge.ID, charge.FailureCode
 		status, contentType, payload = p.Status, httpserver.ProblemType, p
 	}
 	body, err := json.Marshal(payload)

@@ -28,9 +28,10 @@ type refundBody struct {
 	// Manual marks a repayment outside the provider. TradeNo is then the operator's reference.
 	Manual bool `json:"manual,omitempty"`
 	// FailureCode is the provider's reason.
-	FailureCode string            `json:"failure_code,omitempty"`
-	CreatedAt   time.Time         `json:"created_at"`
-	Metadata    map[string]string `json:"metadata,omitempty"`
+	FailureCode     string            `json:"failure_code,omitempty"`
+	ProviderMessage string            `json:"provider_message,omitempty"`
+	CreatedAt       time.Time         `json:"created_at"`
+	Metadata        map[string]string `json:"metadata,omitempty"`
 }
 
 // postRefund is POST /v1/refunds.
@@ -67,7 +68,7 @@ func refundBodyOf(refund payments.Movement) refundBody {
 	return refundBody{
 		RefundID: refund.ID, OrderID: refund.OrderID, ChargeID: refund.ChargeID, Provider: refund.Provider,
 		Status: refund.Status, Amount: refund.Money.Amount, Currency: refund.Money.Currency, TradeNo: refund.TradeNo, Manual: refund.Manual,
-		Reason:      refund.Reason,
+		Reason: refund.Reason, ProviderMessage: refund.FailureMessage,
 		FailureCode: refund.FailureCode, CreatedAt: refund.CreatedAt.UTC(), Metadata: refund.Metadata,
 	}
 }
@@ -84,7 +85,7 @@ func storedRefund(refund payments.Movement) (guard.Response, error) {
 	if refund.Status == payments.Failed {
 		p := problem{Problem: explainRefundFailure(refund)}
 		p.OrderID, p.ChargeID, p.RefundID = refund.OrderID, refund.ChargeID, refund.ID
-		p.ProviderCode, p.ProviderMessage = refund.FailureCode, refund.FailureMessage
+		p.ProviderCode = refund.FailureCode
 		status, contentType, payload = p.Status, httpserver.ProblemType, p
 	}
 	body, err := json.Marshal(payload)

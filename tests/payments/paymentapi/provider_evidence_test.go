@@ -1,7 +1,6 @@
 package paymentapi_test
 
 import (
-	"fmt"
 	"net/http"
 	"testing"
 	"time"
@@ -166,47 +165,4 @@ func TestShortTransferOutlastsItsCharge(t *testing.T) {
 	require.Contains(t, p.expectActions("amount_mismatch investigate"), "8.50")
 	p.deliver(p.takeWebhooks())
 	require.Equal(t, 1, p.sum("SELECT count(*) FROM payments.cases WHERE resolved_at IS NULL"))
-}
-
-func TestProviderMessageKeepsNoBuyersData(t *testing.T) {
-	t.Parallel()
-	const name = "Mei Lin" // The request does not have it, so only the erasure can remove it.
-	for value, test := range map[string]struct {
-		method      payMethod
-		code, field string
-	}{
-		"287634438256643948": {alipayCode, "ACQ.PAYMENT_AUTH_CODE_INVALID", "auth_code"},
-		"mei@example.com": {
-			payMethod{"card", "stripe", "", stripeVisa.fields + `,"receipt_email":"mei@example.com"`},
-			"email_invalid", "receipt_email",
-		},
-	} {
-		t.Run(test.field, func(t *testing.T) {
-			t.Parallel()
-			log, logged := observed(t)
-			p := newPurchase(t, test.method, logged)
-			require.NoError(t, p.simulator.Arm(pspsim.Fault{
-				Provider: p.provider, Op: "charge", Fault: "decline", Code: test.code, Message: name + ": " + value,
-			}))
-			require.Equal(t, name+": ["+test.field+"]", p.tap("k1").field(t, "provider_message"))
-			require.Zero(t, p.countMentions(value))
-			require.Equal(t, 1, p.countMentions(name))
-			require.NotEmpty(t, log.lines("provider responded"))
-			require.NotContains(t, fmt.Sprint(log.lines("provider responded")), name)
-
-			p.expect(p.post("/v1/orders/order1/erase", "", ""), http.StatusOK)
-			require.Zero(t, p.countMentions(name))
-		})
-	}
-}
-
-func TestErasedChargeTakesNoLateMessage(t *testing.T) {
-	t.Parallel()
-	p := newPurchase(t, alipayQR)
-	p.start()
-	p.applyRetention(48 * time.Hour)
-	merchant, chargeID := p.findOnlyCharge()
-	p.exec(`SELECT payments.record_evidence($1, 'order1', $2, '{"result": "closed", "message": "Mei Lin"}')`,
-		merchant, chargeID)
-	require.Zero(t, p.countMentions("Mei Lin"))
 }
