@@ -40,18 +40,22 @@ func (w *world) checkAccounts() {
 	}
 }
 
-// checkShortTransfers requires a case exactly while the provider holds a transfer that is too small to pay its charge.
+// shortAmount is what arrives of a short transfer.
+const shortAmount = price * 85 / 100
+
+// checkShortTransfers requires one open case for each transfer that waits at the provider because it is too small. The
+// cases are counted, because that of a Checkout Session names the session and not its payment.
 func (w *world) checkShortTransfers(o *order) {
-	for _, t := range o.trades {
-		if !t.isShort || !w.isReported(t) || t.Paid > 0 && t.Paid < price {
-			continue
-		}
-		hasCase := slices.ContainsFunc(w.listCasesOf(o), func(c ledger.Case) bool {
-			return c.IsOpen("amount_mismatch") && c.Detail.TradeNo == t.TradeNo
-		})
-		if hasCase != (t.Paid == 0) {
-			w.violatef("account/short_transfer", "%d of %s is paid, and its case is open: %t", t.Paid, t.name, hasCase)
-		}
+	short := slices.DeleteFunc(slices.Clone(o.trades), func(t *trade) bool { return !t.isShort })
+	if len(short) == 0 || slices.ContainsFunc(short, func(t *trade) bool { return !w.isReported(t) }) {
+		return
+	}
+	waiting := slices.DeleteFunc(short, func(t *trade) bool { return t.Paid > 0 })
+	cases := slices.DeleteFunc(w.listCasesOf(o), func(c ledger.Case) bool {
+		return !c.IsOpen("amount_mismatch") || c.Detail.Amount != shortAmount
+	})
+	if len(cases) != len(waiting) {
+		w.violatef("account/short_transfer", "%s has %d short transfers and %d cases", o, len(waiting), len(cases))
 	}
 }
 

@@ -95,7 +95,13 @@ func (w *world) listActions() actions {
 	w.addRejectionActions(a)
 	w.addReturnActions(a)
 	for _, t := range w.trades {
-		a.addIf(t.awaitsFunds(), "end bank debit", t.name, func(r *rand.Rand) { w.act("bank", t, pick(r, "debit_succeeds", "debit_fails")) })
+		a.addIf(t.awaitsFunds(), "end bank debit", t.name, func(r *rand.Rand) {
+			action := pick(r, "debit_succeeds", "debit_fails")
+			if t.isShort { // A transfer that has arrived cannot fail. The buyer sends the rest.
+				action = "debit_succeeds"
+			}
+			w.act("bank", t, action)
+		})
 		a.addIf(w.canEndRefund(t), "end refund", t.name, func(r *rand.Rand) { w.endRefund(t, chance(r, 0.3)) })
 		a.addIf(t.Paid > 0 && disputeActions[t.Provider] != nil, "dispute", t.name, func(r *rand.Rand) { w.dispute(t, r) })
 		a.addIf(t.Kept()-t.transferred > 1000, "refund in dashboard", t.name, func(r *rand.Rand) {
