@@ -44,6 +44,9 @@ DECLARE
         AND p_evidence.dispute_amount IS NULL;
 BEGIN
     SELECT * INTO STRICT v_order FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
+    IF v_order.uneventful IS NOT TRUE THEN
+        PERFORM payments.update_short_case(p_charge => p_charge, p_received => p_charge.amount);
+    END IF;
     v_refund := v_refund AND (p_auto_refund OR v_order.refused_at IS NOT NULL);
     -- Providers report times in whole seconds. A payment in the same second as the cancel may have come before or
     -- after it, so its time counts as unknown.

@@ -102,9 +102,7 @@ BEGIN
             PERFORM payments.apply_dispute_event(
                 p_charge => v_row, p_event => v_evidence.dispute_event, p_evidence => v_evidence);
         END IF;
-        IF v_evidence.received > 0 AND v_row.status <> 'succeeded'
-            OR v_row.status = 'succeeded' AND (v_old.submitted OR v_old.status = 'failed')
-        THEN
+        IF v_evidence.received > 0 AND v_row.status <> 'succeeded' THEN
             PERFORM payments.update_short_case(p_charge => v_row, p_received => v_evidence.received);
         END IF;
     END IF;

@@ -27,6 +27,9 @@ BEGIN
        SET resolved_at = v_now
      WHERE c.merchant = p_charge.merchant AND c.case_id = v_latest.case_id AND c.resolved_at IS NULL;
     IF p_charge.status <> 'succeeded' THEN
+        UPDATE payments.orders AS o -- credit_payment looks for this case only in such an order.
+           SET uneventful = false
+         WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
         PERFORM payments.open_case(
             p_merchant => p_charge.merchant, p_kind => 'amount_mismatch', p_order_id => p_charge.order_id,
             p_charge_id => p_charge.movement_id, p_event_key => p_charge.movement_id || '#' || p_received,

@@ -153,6 +153,17 @@ func TestShortTransferHasACaseUntilTheRestArrives(t *testing.T) {
 	})
 }
 
+func TestWebhooksAloneEndTheCaseOfAShortTransfer(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.start()
+	p.actAndReport("transfer transfer_short")
+	p.expectCases("amount_mismatch")
+	p.actAndReport("debit_succeeds")
+	p.expectCases()
+	p.expectDeliverable(0)
+}
+
 func TestShortTransferOutlastsItsCharge(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, stripeElement)
