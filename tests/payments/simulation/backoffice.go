@@ -57,7 +57,10 @@ func (w *world) addFinanceActions(a actions) {
 }
 
 func (w *world) startRefundInDashboard(t *trade, amount int64) bool {
+	before := t.decisions
+	w.payDebtFirst(t, amount)
 	if w.psp.StartRefundInCardDashboard(t.Provider, t.TradeNo, amount) != nil {
+		t.decisions = before
 		return false
 	}
 	t.staffRefunded = true

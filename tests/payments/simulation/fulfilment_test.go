@@ -25,14 +25,7 @@ func runFirstSeeds(t *testing.T, create func(uint64) history) {
 
 // In this history, staff record a repayment in place of a refusal's rejected refund, and reverse it.
 func TestRegressionSeedsOfFulfilment(t *testing.T) {
-	l := newLab(t)
-	for _, seed := range []uint64{152000448, 171001074} {
-		h := newFulfilmentHistory(seed)
-		got := l.run(h)
-		for signature := range got.violations {
-			report(t, l, h, got, signature)
-		}
-	}
+	requirePassing(t, newFulfilmentHistory, 152000448, 171001074)
 }
 
 func errs(s setup) bool { return s.weights[staffErr] > 0 && s.weights[staffClose] > 0 }

@@ -155,6 +155,9 @@ func (w *world) readLedger() {
 			t.unannounced, t.doubtful = t.unannounced+more, t.doubtful+more
 		case more > 0 && w.cause.shop != nil && !w.cause.postponed:
 			w.checkSent(t)
+			if t.staffRefunded && !w.isReported(t) { // payonce may hear of the portal's refund while this one runs.
+				t.doubtful += more
+			}
 		}
 	}
 }

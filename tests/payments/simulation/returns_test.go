@@ -64,3 +64,6 @@ func TestBrokenRulesOfAccountsAreFound(t *testing.T) {
 		"a final decline ends the tries", "settle_refund", "OR p_is_final", "OR false", "owed/impossible_refund_retried", 188,
 	})
 }
+
+// In this history, the rest of a short transfer arrives before payonce has queried its charge.
+func TestRegressionSeedsOfReturns(t *testing.T) { requirePassing(t, newReturnsHistory, 140500547) }

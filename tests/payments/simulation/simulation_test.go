@@ -88,11 +88,17 @@ func TestRegressionSeedsOfAdvice(t *testing.T) {
 	}
 }
 
-// In these histories, a lost dispute is won after all, and only a statement shows that.
-func TestRegressionSeedsOfDisputes(t *testing.T) {
+// In two of these histories, a lost dispute is won after all, and only a statement shows that. In the last, a refund in
+// the dashboard starts beside a pending one.
+func TestRegressionSeedsOfThemes(t *testing.T) {
+	requirePassing(t, newHistory, 101000917, 101001426, 140500760)
+}
+
+func requirePassing(t *testing.T, create func(uint64) history, seeds ...uint64) {
+	t.Helper()
 	l := newLab(t)
-	for _, seed := range []uint64{101000917, 101001426} {
-		h := newHistory(seed)
+	for _, seed := range seeds {
+		h := create(seed)
 		got := l.run(h)
 		for signature := range got.violations {
 			report(t, l, h, got, signature)
