@@ -18,7 +18,7 @@ var (
 		"README", "docs/concepts", "docs/tutorial-guard", "docs/tutorial-api", "docs/renewals",
 		"docs/charged-but-no-order", "docs/own-table", "docs/README", "docs/going-live",
 		"docs/client", "docs/install", "docs/faq",
-		"docs/own-table-payment-codes",
+		"docs/own-table-payment-codes", "docs/moving-in",
 	}
 	arrows = regexp.MustCompile(`\w+-+>>\w+`)
 	// quickStarts are the pages of which only the beginning is translated.

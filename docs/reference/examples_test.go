@@ -70,6 +70,11 @@ func recordExamples(t *testing.T) map[string][]string {
 	r.await("/v1/disputes", "dispute_id")
 	r.show("listDisputes", 200, "GET /v1/disputes", "", "")
 
+	psptest.Control(t, r.simulator+"/payments",
+		`{"provider":"alipay","out_trade_no":"0999","amount":1000,"currency":"CNY"}`, nil)
+	r.show("importCharge", 200, "POST /v1/orders/0999/import", "",
+		`{"provider":"alipay","number":"0999","amount":1000,"currency":"CNY"}`)
+
 	r.show("health", 200, "GET /healthz", "", "")
 	r.show("readiness", 200, "GET /readyz", "", "")
 	r.showLine("openapi", "GET /openapi.yaml", "openapi: ")
@@ -128,9 +133,11 @@ func newRecorder(t *testing.T) *recorder {
 	db := pgtest.New(t)
 	served, _ := servertest.New(t, db.AppURL, set[""].Providers, server.DefaultConfig(), slog.New(slog.DiscardHandler))
 	served.SetMerchants(merchants.Set{"": set[""]})
-	r.listMerchant = func() { served.SetMerchants(set) }
+	r.listMerchant = func() {
+		require.NoError(t, apikeys.Store(t.Context(), db.Pool(t), listedKey, "tea-shop", ""))
+		served.SetMerchants(set)
+	}
 	require.NoError(t, apikeys.Store(t.Context(), db.Pool(t), shopKey, "shop", ""))
-	require.NoError(t, apikeys.Store(t.Context(), db.Pool(t), listedKey, "tea-shop", ""))
 	web.Config.Handler = served.API
 	web.Start()
 	t.Cleanup(web.Close)

@@ -42,6 +42,7 @@ type street struct {
 	shop      string
 	own       shop
 	providers string // the simulator's URL
+	address   string // payonce's URL
 	staff     apiclient.Client
 	simulator *pspsim.Simulator
 	db        *pgx.Conn
@@ -86,7 +87,7 @@ func open(t *testing.T, adjustments ...func(*shop)) *street {
 	web := httptest.NewUnstartedServer(nil)
 	address := "http://" + web.Listener.Addr().String()
 	simulator, providersAt := psptest.Simulate(t, pspsim.Options{NotifyURL: address, Buyer: pspsim.BuyerWaits})
-	s := &street{t: t, simulator: simulator, db: db.Conn(t)}
+	s := &street{t: t, address: address, simulator: simulator, db: db.Conn(t)}
 	require.NoError(t, apikeys.Store(t.Context(), s.db, apiKey, "shop", ""))
 	all, err := providers.Configured(keys.Configure(providersAt.URL, address), nil)
 	require.NoError(t, err)

@@ -88,7 +88,7 @@ func TestRetryAfterComesExactlyWithSameKey(t *testing.T) {
 // apiProblems lists every problem that the payment API can respond with.
 func apiProblems() []httpserver.Kind {
 	kinds := append(httpserver.Kinds(), unauthorized, notPermitted, fieldInvalid, declined, refundDeclined, refundNotPossible, notificationInvalid,
-		notificationFailed, buyerRequired)
+		notificationFailed, buyerRequired, importRejected)
 	for _, kind := range problemByOutcome {
 		kinds = append(kinds, kind)
 	}

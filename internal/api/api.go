@@ -51,6 +51,7 @@ func (api *API) routes() *mux.Router {
 	router.HandleFunc("/v1/orders/{id}", api.getOrder).Methods(http.MethodGet, http.MethodHead)
 	router.HandleFunc("/v1/orders/{id}/cancel", api.cancelOrder).Methods(http.MethodPost)
 	router.HandleFunc("/v1/orders/{id}/refuse", api.refuseOrder).Methods(http.MethodPost)
+	router.HandleFunc("/v1/orders/{id}/import", api.importCharge).Methods(http.MethodPost)
 	router.HandleFunc("/v1/orders/{id}/erase", api.eraseOrder).Methods(http.MethodPost)
 	router.HandleFunc("/v1/orders", api.admission.AdmitFirstStep(api.postOrder)).Methods(http.MethodPost)
 	router.HandleFunc("/v1/orders", api.listOrders).Methods(http.MethodGet, http.MethodHead)
@@ -87,7 +88,7 @@ func (api *API) Drain() { api.draining.Store(true) }
 // pathID returns the path's ID, or "" if it is invalid. An ID may contain a slash, which is escaped in the path.
 func pathID(r *http.Request) string {
 	id, err := url.PathUnescape(mux.Vars(r)["id"])
-	if err != nil || !isID(id) {
+	if err != nil || !httpserver.IsID(id) {
 		return ""
 	}
 	return id
@@ -154,7 +155,7 @@ func requiredPermission(r *http.Request) apikeys.Permission {
 	case r.Method == http.MethodGet || r.Method == http.MethodHead:
 		return apikeys.MayRead
 	case r.URL.Path == "/v1/refunds", strings.HasPrefix(r.URL.Path, "/v1/stock/"), strings.HasSuffix(r.URL.Path, "/erase"),
-		strings.HasSuffix(r.URL.Path, "/refuse"):
+		strings.HasSuffix(r.URL.Path, "/refuse"), strings.HasSuffix(r.URL.Path, "/import"):
 		return apikeys.MayRefund
 	}
 	return apikeys.MayCharge
@@ -163,7 +164,7 @@ func requiredPermission(r *http.Request) apikeys.Permission {
 // permissionDetails has the 403 detail for each restricted permission.
 var permissionDetails = map[apikeys.Permission]string{
 	apikeys.MayRead:   "This API key may read; it may not charge, change an order or refund.",
-	apikeys.MayCharge: "This API key may read and charge; it may not refund, erase or change stock.",
+	apikeys.MayCharge: "This API key may read and charge; it may not refund, import, erase or change stock.",
 }
 
 // authenticateWithKey returns the merchant and the idempotency key. If it returns false, it has already written the

@@ -138,17 +138,10 @@ func (f *fields) flag(name string) (set bool) {
 // storable reports whether PostgreSQL can store the text, which must not contain U+0000.
 func storable(text string) bool { return !strings.Contains(text, "\x00") }
 
-// maxID is the maximum length of an order ID or refund ID, which is that of the providers' out_trade_no.
-const maxID = 64
-
-// isID reports whether text can be the ID of an order, charge or refund. Other text needs no lookup, and PostgreSQL would
-// reject some of it.
-func isID(text string) bool { return text != "" && len(text) <= maxID && httpserver.Printable(text) }
-
 // id reads an ID, which must be usable at providers and in URL paths.
 func (f *fields) id(name string, need need) string {
 	id := f.text(name, need)
-	if id != "" && !isID(id) {
+	if id != "" && !httpserver.IsID(id) {
 		f.reject(name, "must have 1 to 64 printable ASCII characters")
 	}
 	return id

@@ -158,8 +158,9 @@ func (api *API) listMovements(kind payments.Kind) http.HandlerFunc {
 		filter := payments.MovementFilter{Kind: kind}
 		var from cursor
 		merchant, limit, ok := api.readList(w, r, parameters{
-			"order_id": textParameter(&filter.OrderID, "must have 1 to 64 printable ASCII characters", isID), "cursor": from.parameter(),
-			"number": providerIDParameter(&filter.Number), "trade_no": providerIDParameter(&filter.TradeNo),
+			"order_id": textParameter(&filter.OrderID, "must have 1 to 64 printable ASCII characters", httpserver.IsID),
+			"cursor":   from.parameter(),
+			"number":   providerIDParameter(&filter.Number), "trade_no": providerIDParameter(&filter.TradeNo),
 		})
 		if !ok {
 			return

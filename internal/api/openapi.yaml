@@ -140,33 +140,13 @@ paths:
       responses:
         '200':
           description: The order is closed.
-          headers:
-            X-Request-Id: { $ref: '#/components/headers/RequestId' }
-            Cache-Control: { $ref: '#/components/headers/CacheControl' }
-          content:
-            application/json:
-              schema: { $ref: '#/components/schemas/Order' }
+          $ref: '#/components/responses/Order'
         '202':
           description: Its charges are being closed; it takes no new ones. `GET` shows the result.
-          headers:
-            X-Request-Id: { $ref: '#/components/headers/RequestId' }
-            Cache-Control: { $ref: '#/components/headers/CacheControl' }
-          content:
-            application/json:
-              schema: { $ref: '#/components/schemas/Order' }
+          $ref: '#/components/responses/Order'
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/NotPermitted' }
-        '404':
-          description: There is no such order, or it is not yours.
-          headers:
-            X-Request-Id: { $ref: '#/components/headers/RequestId' }
-            Cache-Control: { $ref: '#/components/headers/CacheControl' }
-          content:
-            application/problem+json:
-              schema: { $ref: '#/components/schemas/Problem' }
-              examples:
-                not_found: { $ref: '#/components/examples/not_found' }
-                order_unknown: { $ref: '#/components/examples/order_unknown' }
+        '404': { $ref: '#/components/responses/OrderUnknown' }
         '409':
           description: The order is paid, so refund it instead. Or another request has locked it.
           headers:
@@ -196,26 +176,11 @@ paths:
       responses:
         '200':
           description: The order is refused. Its refund may not have begun yet.
-          headers:
-            X-Request-Id: { $ref: '#/components/headers/RequestId' }
-            Cache-Control: { $ref: '#/components/headers/CacheControl' }
-          content:
-            application/json:
-              schema: { $ref: '#/components/schemas/Order' }
+          $ref: '#/components/responses/Order'
         '400': { $ref: '#/components/responses/BadRequest' }
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/NotPermitted' }
-        '404':
-          description: There is no such order, or it is not yours.
-          headers:
-            X-Request-Id: { $ref: '#/components/headers/RequestId' }
-            Cache-Control: { $ref: '#/components/headers/CacheControl' }
-          content:
-            application/problem+json:
-              schema: { $ref: '#/components/schemas/Problem' }
-              examples:
-                not_found: { $ref: '#/components/examples/not_found' }
-                order_unknown: { $ref: '#/components/examples/order_unknown' }
+        '404': { $ref: '#/components/responses/OrderUnknown' }
         '408': { $ref: '#/components/responses/Incomplete' }
         '409':
           description: Another request has locked the order.
@@ -231,6 +196,45 @@ paths:
         '413': { $ref: '#/components/responses/TooLarge' }
         '500': { $ref: '#/components/responses/InternalError' }
         '503': { $ref: '#/components/responses/DatabaseAway' }
+  /v1/orders/{id}/import:
+    parameters:
+      - $ref: '#/components/parameters/OrderId'
+      - $ref: '#/components/parameters/RequestId'
+    post:
+      operationId: importCharge
+      summary: Import a charge that another system made
+      description: |
+        Asks the provider about the charge, and stores it with its order. It starts no refund and sends no
+        order_confirmation. Repeating it is harmless, so it needs no idempotency key. It needs the permission to refund,
+        and a provider account that no other merchant shares.
+      tags: [payments]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/ImportRequest' }
+      responses:
+        '200':
+          description: The charge is stored.
+          $ref: '#/components/responses/Order'
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '401': { $ref: '#/components/responses/Unauthorized' }
+        '403': { $ref: '#/components/responses/NotPermitted' }
+        '404': { $ref: '#/components/responses/NotFound' }
+        '408': { $ref: '#/components/responses/Incomplete' }
+        '409':
+          description: Nothing was stored; detail says why.
+          headers:
+            X-Request-Id: { $ref: '#/components/headers/RequestId' }
+            Cache-Control: { $ref: '#/components/headers/CacheControl' }
+          content:
+            application/problem+json:
+              schema: { $ref: '#/components/schemas/Problem' }
+              examples:
+                import_rejected: { $ref: '#/components/examples/import_rejected' }
+        '413': { $ref: '#/components/responses/TooLarge' }
+        '500': { $ref: '#/components/responses/InternalError' }
+        '503': { $ref: '#/components/responses/Unavailable' }
   /v1/orders/{id}/erase:
     parameters:
       - $ref: '#/components/parameters/OrderId'
@@ -246,25 +250,10 @@ paths:
       responses:
         '200':
           description: The order, without its metadata.
-          headers:
-            X-Request-Id: { $ref: '#/components/headers/RequestId' }
-            Cache-Control: { $ref: '#/components/headers/CacheControl' }
-          content:
-            application/json:
-              schema: { $ref: '#/components/schemas/Order' }
+          $ref: '#/components/responses/Order'
         '401': { $ref: '#/components/responses/Unauthorized' }
         '403': { $ref: '#/components/responses/NotPermitted' }
-        '404':
-          description: There is no such order, or it is not yours.
-          headers:
-            X-Request-Id: { $ref: '#/components/headers/RequestId' }
-            Cache-Control: { $ref: '#/components/headers/CacheControl' }
-          content:
-            application/problem+json:
-              schema: { $ref: '#/components/schemas/Problem' }
-              examples:
-                not_found: { $ref: '#/components/examples/not_found' }
-                order_unknown: { $ref: '#/components/examples/order_unknown' }
+        '404': { $ref: '#/components/responses/OrderUnknown' }
         '409':
           description: A charge has no final status, so cancel the order or wait. Or another request has locked the order.
           headers:
@@ -290,12 +279,7 @@ paths:
       responses:
         '200':
           description: The order.
-          headers:
-            X-Request-Id: { $ref: '#/components/headers/RequestId' }
-            Cache-Control: { $ref: '#/components/headers/CacheControl' }
-          content:
-            application/json:
-              schema: { $ref: '#/components/schemas/Order' }
+          $ref: '#/components/responses/Order'
         '401': { $ref: '#/components/responses/Unauthorized' }
         '404': { $ref: '#/components/responses/NotFound' }
         '500': { $ref: '#/components/responses/InternalError' }
@@ -1169,6 +1153,25 @@ components:
       description: The seconds to wait before a retry. An error has this header exactly when its `retry` is `same_key`.
       schema: { type: integer, minimum: 1 }
   responses:
+    Order:
+      description: The order.
+      headers:
+        X-Request-Id: { $ref: '#/components/headers/RequestId' }
+        Cache-Control: { $ref: '#/components/headers/CacheControl' }
+      content:
+        application/json:
+          schema: { $ref: '#/components/schemas/Order' }
+    OrderUnknown:
+      description: There is no such order, or it is not yours.
+      headers:
+        X-Request-Id: { $ref: '#/components/headers/RequestId' }
+        Cache-Control: { $ref: '#/components/headers/CacheControl' }
+      content:
+        application/problem+json:
+          schema: { $ref: '#/components/schemas/Problem' }
+          examples:
+            not_found: { $ref: '#/components/examples/not_found' }
+            order_unknown: { $ref: '#/components/examples/order_unknown' }
     BadRequest:
       description: The key, or the body, is missing or not valid. Rejected before the claim; the key is not used up.
       headers:
@@ -1336,7 +1339,7 @@ components:
       format: int64
       minimum: 1
       maximum: 9007199254740991
-      description: Minor units of the currency, such as fen or cents.
+      description: Minor units of the currency, as in ISO 4217. 1000 is 10.00 CNY, 1,000 JPY or 1.000 KWD.
     Currency:
       type: string
       pattern: '^[A-Z]{3}$'
@@ -1547,6 +1550,17 @@ components:
         advice_code: { type: string, description: 'Stripe''s advice after a decline: try_again_later, do_not_try_again or confirm_card_data.' }
         saved_payment_method: { type: string, description: 'The card that a successful charge with setup_future_usage has saved. Send it as payment_method. It is absent if the buyer paid in another way.' }
         created_at: { type: string, format: date-time }
+    ImportRequest:
+      type: object
+      required: [provider, number, amount, currency]
+      additionalProperties: false
+      properties:
+        provider: { $ref: '#/components/schemas/Provider' }
+        number: { description: 'The out_trade_no, invoiceNo or PaymentIntent ID.', $ref: '#/components/schemas/Id' }
+        amount: { $ref: '#/components/schemas/Amount' }
+        currency: { $ref: '#/components/schemas/RequestCurrency' }
+        status: { type: [string, 'null'], description: 'paid (the default), or unpaid if the buyer may yet pay.' }
+        refunds: { type: [string, 'null'], description: 'A wallet''s refund numbers, separated by spaces.' }
     RefundRequest:
       type: object
       required: [order_id, amount]
@@ -1800,6 +1814,10 @@ components:
       value:
         { code: notification_invalid, status: 400, retry: never, title: 'The notification is forged, stale or not for us',
           type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#notification_invalid' }
+    import_rejected:
+      value:
+        { code: import_rejected, status: 409, retry: changed_request, title: 'The charge cannot be imported',
+          type: 'https://github.com/payonce/payonce/blob/main/docs/problems.md#import_rejected' }
     order_busy:
       value:
         { code: order_busy, status: 409, retry: same_key, title: "Other requests are at work on this order; nothing was begun",

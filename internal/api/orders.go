@@ -153,6 +153,10 @@ func (api *API) getOrder(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
+	api.writeOrder(w, r, merchant, id)
+}
+
+func (api *API) writeOrder(w http.ResponseWriter, r *http.Request, merchant, id string) {
 	order, err := api.payments.Order(r.Context(), merchant, id)
 	if err != nil {
 		api.failRead(w, r, err)
@@ -215,12 +219,7 @@ func (api *API) refuseOrder(w http.ResponseWriter, r *http.Request) {
 		api.writeOrderOutcome(w, r, id, outcome)
 		return
 	}
-	order, err := api.payments.Order(r.Context(), merchant, id)
-	if err != nil {
-		api.failRead(w, r, err)
-		return
-	}
-	writeJSON(w, orderBodyOf(order))
+	api.writeOrder(w, r, merchant, id)
 }
 
 // eraseOrder is POST /v1/orders/{id}/erase. Like a cancel, it needs no idempotency key.
@@ -248,12 +247,7 @@ func (api *API) eraseOrder(w http.ResponseWriter, r *http.Request) {
 		api.writeOrderOutcome(w, r, id, outcome)
 		return
 	}
-	order, err := api.payments.Order(r.Context(), merchant, id)
-	if err != nil {
-		api.failRead(w, r, err)
-		return
-	}
-	writeJSON(w, orderBodyOf(order))
+	api.writeOrder(w, r, merchant, id)
 }
 
 // writeOrderOutcome writes the problem for an outcome that left an order unchanged.

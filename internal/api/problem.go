@@ -55,6 +55,7 @@ var problemByOutcome = map[guard.Outcome]httpserver.Kind{
 		Says("Another charge may still pay this order, so do not create a new one. Retry with the same key. A bank can take days."),
 	payments.OrderUnknown: httpserver.NewKind("order_unknown", http.StatusNotFound, "There is no such order", httpserver.RetryNever).
 		Says("Check order_id. Orders of another merchant are not found either. " +
+			"If another system took the payment, import it first, with POST /v1/orders/{id}/import. " +
 			"A charge that is still on its way can create this order and pay it, so create an order before any charge that you may cancel."),
 	payments.OrderNotPaid: httpserver.NewKind("order_not_paid", http.StatusConflict, "Nothing was captured on this order yet", httpserver.RetryNever).
 		Says("There is nothing to refund yet, but a charge may still pay the order. Cancel it, and refund it if it becomes paid instead of closed."),

@@ -374,8 +374,10 @@ var cases = map[string]advice{
 			"收到一笔使用该订单号的付款[{amount}][（{provider}）]，但付款时间早于订单，因此未计入。",
 		},
 		i18n.Text{
-			"It probably belongs to another program with the same merchant account. Check the payment[ {trade_no}] in {portal}, and ask whoever runs payonce to set --number-prefix, so that the numbers differ.",
-			"这笔付款很可能属于共用同一商户号的其他系统。请在{portal}核实[（交易号{trade_no}）]，并请技术人员设置 --number-prefix 以区分订单号。",
+			"Check the payment[ {trade_no}] in {portal}. If your earlier system took it for this order, have it " +
+				"imported with payonce orders import, and keep this case open. Otherwise it is another program's.",
+			"请在{portal}核实[（交易号{trade_no}）]。若是旧系统为该订单收取的款项，请技术人员用 payonce orders import 导入，不要关闭本事项；" +
+				"否则它属于共用同一商户号的其他系统。",
 		},
 	},
 	"unknown_order": {
@@ -385,8 +387,11 @@ var cases = map[string]advice{
 			"收到订单{order}的付款[{amount}][（{provider}）]，但本系统中没有该订单。",
 		},
 		i18n.Text{
-			"If another program uses the same merchant account, the payment is its own: close this case. Otherwise look for the order in your shop and deliver it, or refund the payment[ {trade_no}] in {portal}.",
-			"若有其他系统共用同一商户号，该付款属于对方，直接关闭本事项即可；否则请在店铺后台查找该订单并发货，或在{portal}退回该笔付款[（交易号{trade_no}）]。",
+			"If your earlier system began this payment, have it imported with payonce orders import. " +
+				"If another program uses the same merchant account, the payment is its own: close this case. " +
+				"Otherwise look for the order in your shop and deliver it, or refund the payment[ {trade_no}] in {portal}.",
+			"若该付款由旧系统发起，请技术人员用 payonce orders import 导入。" +
+				"若有其他系统共用同一商户号，该付款属于对方，直接关闭本事项即可；否则请在店铺后台查找该订单并发货，或在{portal}退回该笔付款[（交易号{trade_no}）]。",
 		},
 	},
 	"unknown_charge": {

@@ -21,7 +21,7 @@ import (
 // only confirm an action.
 var withoutData = []string{
 	"serve", "dev", "proxy", "unguarded", "sql", "healthcheck", "migrate", "cases deliver", "events resend", "statement undo", "statement sign-off", "statement reopen", "statement empty",
-	"console",
+	"console", "orders import",
 	"verify", // it prints as it goes, and writes JSON to a file
 }
 

@@ -14,9 +14,9 @@ import (
 )
 
 func newOrders() *cobra.Command {
-	cmd := &cobra.Command{Use: "orders", Short: "Find, inspect, deliver, refuse and erase orders; end stuck charges"}
+	cmd := &cobra.Command{Use: "orders", Short: "Find, inspect, import, deliver, refuse and erase orders"}
 	cmd.AddCommand(newOrdersFind(), newOrdersList(), newOrdersShow(), newOrdersEndCharge(), newOrdersRecordRepayment(), newOrdersReverseRepayment(), newOrdersErase())
-	cmd.AddCommand(newOrdersDeliver(), newOrdersRefuse())
+	cmd.AddCommand(newOrdersDeliver(), newOrdersRefuse(), newOrdersImport())
 	return cmd
 }
 

@@ -119,7 +119,7 @@ func (c *recoverCall) run(cmd *cobra.Command, desk *operator.Desk) error {
 	ctx := cmd.Context()
 	window, err := desk.GetRecovery(ctx)
 	if err == nil && c.orderIDs != nil {
-		if err = c.chooseMerchant(ctx, desk); err == nil {
+		if err = chooseMerchant(ctx, desk, &c.merchant); err == nil {
 			err = c.warnOfOrderIDs(cmd, desk)
 		}
 	}
@@ -141,15 +141,14 @@ func (c *recoverCall) run(cmd *cobra.Command, desk *operator.Desk) error {
 	return cmp.Or(err, errWait)
 }
 
-// chooseMerchant sets --merchant if it was omitted and only one merchant exists. It refuses an unknown merchant,
-// because no look-up could find anything under that name.
-func (c *recoverCall) chooseMerchant(ctx context.Context, desk *operator.Desk) error {
+// chooseMerchant sets --merchant if it was omitted and only one merchant exists. It refuses an unknown merchant.
+func chooseMerchant(ctx context.Context, desk *operator.Desk, merchant *string) error {
 	names, err := desk.ListMerchants(ctx)
-	if c.merchant == "" && len(names) == 1 {
-		c.merchant = names[0]
+	if *merchant == "" && len(names) == 1 {
+		*merchant = names[0]
 	}
-	if err == nil && !slices.Contains(names, c.merchant) {
-		return errors.New("--orders needs --merchant with a name that payonce apikey list shows")
+	if err == nil && !slices.Contains(names, *merchant) {
+		return errors.New("the file needs --merchant with a name that payonce apikey list shows")
 	}
 	return err
 }

@@ -135,7 +135,7 @@ func showProgress(out io.Writer) (progress func(done float64), end func()) {
 		func() { _, _ = fmt.Fprintf(out, "\r%13s\r", "") }
 }
 
-// openStatement opens a statement file and returns its size. The file has to be read twice, so it must be a
+// openStatement opens a table and returns its size. The file has to be read twice, so it must be a
 // regular file, not a pipe.
 func openStatement(name string) (*os.File, int64, error) {
 	file, err := os.Open(name) //nolint:gosec // the operator names the file
@@ -144,7 +144,7 @@ func openStatement(name string) (*os.File, int64, error) {
 	}
 	info, err := file.Stat()
 	if err == nil && !info.Mode().IsRegular() {
-		err = fmt.Errorf("%s cannot be read twice: save the statement to a file first", name)
+		err = fmt.Errorf("%s cannot be read twice: save it to a file first", name)
 	}
 	if err != nil {
 		return nil, 0, errors.Join(err, file.Close())

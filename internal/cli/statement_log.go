@@ -19,11 +19,12 @@ func newStatementLog() *cobra.Command {
 		Use:   "log [DAY|MONTH]",
 		Short: "Export all money that moved in a period, with totals",
 		Long: `Exports each payment, refund, dispute, fee and payout of a period once, with the
-IDs of payonce and of the provider, for auditors, tax offices and
-invoices. The totals of each provider and currency follow. If a month has changed
-since its sign-off, so do the signed totals and each day's adjustments. Recorded
-repayments outside the providers come last, with totals of their own. Money that
-went out is negative. Fees, tax and coupons are positive, and are deducted.
+IDs of payonce and of the provider, for auditors, tax offices and invoices.
+Lines of other programs on the account are marked other_program. The totals of
+each provider and currency follow. If a month has changed since its sign-off, so
+do the signed totals and each day's adjustments. Recorded repayments outside the
+providers come last, with totals of their own. Money that went out is negative.
+Fees, tax and coupons are positive, and are deducted.
 
 Connect as the owner of the schemas.`,
 		Args: cobra.MaximumNArgs(1),

@@ -219,6 +219,7 @@ var texts = map[string]i18n.Text{
 	"event.order_cancelled":              {"Order cancelled", "取消订单"},
 	"event.charge_adopted":               {"Payment recovered from the provider", "已从支付渠道找回付款记录"},
 	"event.payment_goes_back":            {"The order cannot accept this payment: it is refunded", "订单无法接受该付款：自动退回"},
+	"event.charge_imported":              {"Charge imported", "导入扣款"},
 	"event.charge_started":               {"Provider called to charge", "向渠道发起扣款"},
 	"event.charge_taken_over":            {"Charge taken over", "接管扣款"},
 	"event.charge_unanswered":            {"No outcome: the provider is queried for the status", "没有结果：向渠道查询"},

@@ -21,7 +21,8 @@ SELECT coalesce(string_agg(name, ', '), '')
   FROM unnest('{payments.orders, payments.movements, payments.order_items, payments.inventory, payments.journal, payments.outbox,
                 payments.cases, payments.order_lookups}'::regclass[]::text[]
               || array_remove(ARRAY[to_regclass('payments.search_terms'), to_regclass('payments.late_changes'), to_regclass('payments.provider_ids'),
-                                    to_regclass('payments.deferred_erasures'), to_regclass('payments.returns')], NULL)::text[]
+                                    to_regclass('payments.deferred_erasures'), to_regclass('payments.returns'),
+                                    to_regclass('payments.unreviewed_imports')], NULL)::text[]
               || '{payments.start_charge, payments.start_refund, payments.finish_attempt, payments.apply_webhook}'::regproc[]::text[]) AS name
  WHERE name NOT IN (SELECT p.name FROM placed AS p JOIN placed AS k USING (colocationid) WHERE k.name = 'guard.idempotency_keys'::regclass::text)
    AND EXISTS (SELECT FROM pg_catalog.pg_dist_partition

@@ -11,7 +11,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-const shardedTable = `(?:guard\.(?:idempotency_keys|operator_log)|payments\.(?:orders|movements|order_items|inventory|journal|outbox|cases|order_lookups|search_terms|late_changes|provider_ids|deferred_erasures|returns))\b`
+const shardedTable = `(?:guard\.(?:idempotency_keys|operator_log)|payments\.(?:orders|movements|order_items|inventory|journal|outbox|cases|order_lookups|search_terms|late_changes|provider_ids|deferred_erasures|returns|` +
+	`unreviewed_imports))\b`
 
 var (
 	usesShards    = regexp.MustCompile(`\b(?:FROM|JOIN|UPDATE|INTO)\s+` + shardedTable + `(?:\s+AS\s+(\w+))?`)

@@ -68,3 +68,7 @@ func Printable(text string) bool {
 	}
 	return true
 }
+
+// IsID reports whether text can be the ID of an order, charge or refund. 64 is the length of the providers'
+// out_trade_no. Other text needs no lookup, and PostgreSQL would reject some of it.
+func IsID(text string) bool { return text != "" && len(text) <= 64 && Printable(text) }

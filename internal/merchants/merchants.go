@@ -33,6 +33,7 @@ type Merchant struct {
 	// LacksPrefix says that the configuration has neither a prefix nor payments.NoPrefix.
 	LacksPrefix bool
 	Webhook     outbox.Receiver
+	isShared    bool
 }
 
 // Set maps each listed merchant's name to its configuration. The entry "" is shared by all
@@ -44,6 +45,7 @@ func (s Set) Accounts() map[string]payments.Account {
 	accounts := make(map[string]payments.Account, len(s))
 	for name, merchant := range s {
 		account := payments.Account{Providers: map[string]psp.Provider{}, NumberPrefix: merchant.NumberPrefix}
+		account.IsShared = merchant.isShared
 		for _, provider := range merchant.Providers {
 			account.Providers[provider.Name()] = provider
 		}
@@ -130,6 +132,14 @@ func (s Source) Load() (Set, error) {
 	for _, e := range entries {
 		if set[e.key], err = s.loadMerchant(e, used); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.Path, err)
+		}
+	}
+	for _, uses := range used {
+		for _, use := range uses {
+			if merchant, isListed := set[use.merchant]; isListed && len(uses) > 1 {
+				merchant.isShared = true
+				set[use.merchant] = merchant
+			}
 		}
 	}
 	return set, nil

@@ -17,6 +17,8 @@ type Account struct {
 	Providers map[string]psp.Provider
 	// NumberPrefix is put in front of each reference that is sent to this Account's providers.
 	NumberPrefix string
+	// IsShared says that another merchant has one of the same accounts at a provider.
+	IsShared bool
 }
 
 // accounts is a snapshot of all accounts. It is replaced and never changed, so requests read it without a lock.

@@ -18,10 +18,10 @@ type Sum struct{ Count, Amount int64 }
 type Day struct {
 	Day                         time.Time
 	Provider, Account, Currency string
-	// Disputes are chargebacks less their reversals.
+	// Disputes are chargebacks less their reversals. They count as ours even if the payment is another program's.
 	Payments, Refunds, Disputes, Payout Sum
 	// Other sums our lines of kind statements.Other, such as transfers.
-	// Others sums the lines of other programs that use the same provider account.
+	// Others sums the payments and refunds of other programs that use the same provider account.
 	Other, Others Sum
 	// Coupons is the part of our payments, net of refunds, that the merchant funded through coupons.
 	Coupons int64
@@ -85,7 +85,7 @@ func (d *Day) add(row sumRow) error {
 		return err
 	}
 	d.Net += settled - row.Fee
-	if !row.Ours {
+	if !row.Ours && row.Kind != statements.Dispute && row.Kind != statements.DisputeWon {
 		d.Others.add(row)
 		d.OthersNet += settled - row.Fee
 		return nil
@@ -110,7 +110,7 @@ func (d *Day) add(row sumRow) error {
 		d.Other.add(row)
 	}
 	d.Converted += row.Settled + row.Coupon - row.Amount
-	if row.Kind != statements.Payout && row.Kind != statements.Other {
+	if row.Ours && row.Kind != statements.Payout && row.Kind != statements.Other {
 		d.Difference += row.Amount - row.Known
 	}
 	return nil

@@ -27,10 +27,13 @@ type logAmounts struct {
 
 // The types of a log's rows, in their order.
 const (
-	rowMovement   = "movement"
-	rowTotal      = "total"
-	rowSigned     = "signed"
-	rowAdjustment = "adjustment"
+	rowMovement = "movement"
+	rowTotal    = "total"
+	// Another program's lines have totals of their own. With them, the log adds up to the change of the balance.
+	rowForeign      = "other_program"
+	rowForeignTotal = "other_program_total"
+	rowSigned       = "signed"
+	rowAdjustment   = "adjustment"
 	// A repayment is a refund that an operator made outside the provider. It did not pass through the provider's
 	// account, so the rows and totals above leave it out.
 	rowRepayment      = "repayment"
@@ -50,10 +53,15 @@ type logRow struct {
 	logAmounts
 }
 
-func (m logRow) isSingle() bool { return m.Type == rowMovement || m.Type == rowRepayment }
+func (m logRow) isSingle() bool {
+	return m.Type == rowMovement || m.Type == rowForeign || m.Type == rowRepayment
+}
 
 var readLog = postgres.Named[scope](`
-SELECT 'movement' AS type, day, at, provider, account, coalesce(merchant, '') AS merchant, kind, order_id, coalesce(movement_id, '') AS movement_id,
+SELECT CASE WHEN known IS NULL AND kind IN ('payment', 'refund', 'dispute', 'dispute_won') THEN 'other_program'
+            ELSE 'movement' END AS type,
+       day, at, provider, account, coalesce(merchant, '') AS merchant, kind, order_id,
+       coalesce(movement_id, '') AS movement_id,
        number, trade_no, refund_no, currency, fee_in, coalesce(difference, '') AS difference, booked, 1 AS lines,
        CASE WHEN booked THEN amount ELSE known END AS amount, CASE WHEN booked THEN 0 ELSE known END AS unconfirmed,
        coupon, settled, fee, tax, withheld
@@ -68,7 +76,7 @@ SELECT 'repayment' AS type, day, at, provider, account, merchant, kind, order_id
 // forEachLogRow yields the rows of a period's log in this order: the movements, their totals, the changes to
 // signed-off months (see listLogAdjustments), the repayments, and their totals.
 func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, each func(logRow) error) error {
-	totals, repaid := logTotals{}, logTotals{}
+	totals, foreign, repaid := logTotals{}, logTotals{}, logTotals{}
 	var adjustments, repayments []logRow
 	err := b.readSnapshot(ctx, func(b *Books) (err error) {
 		if adjustments, err = b.listLogAdjustments(ctx, period); err != nil {
@@ -83,11 +91,15 @@ func (b *Books) forEachLogRow(ctx context.Context, period statements.Period, eac
 			return err
 		}
 		return forEachHeld(ctx, b, func(m logRow) error {
-			totals.add(rowTotal, time.Time{}, m)
+			if m.Type == rowForeign {
+				foreign.add(rowForeignTotal, time.Time{}, m)
+			} else {
+				totals.add(rowTotal, time.Time{}, m)
+			}
 			return each(m)
 		}, readLog.SQL, readLog.Args(b.scope(period))...)
 	})
-	for _, sum := range slices.Concat(totals.list(), adjustments, repayments, repaid.list()) {
+	for _, sum := range slices.Concat(totals.list(), foreign.list(), adjustments, repayments, repaid.list()) {
 		if err == nil {
 			err = each(sum)
 		}
@@ -117,7 +129,7 @@ func (m logRow) formatAllFees() string {
 	return fees.Text(m.FeeIn)
 }
 
-// WriteLogCSV exports a period as CSV, with one row for each of our movements, followed by totals and adjustments.
+// WriteLogCSV exports a period as CSV, with one row for each movement, followed by totals and adjustments.
 func (b *Books) WriteLogCSV(ctx context.Context, out io.Writer, period statements.Period) error {
 	sheet, err := csvexport.New(out, slices.Concat([]string{
 		"row", "day", "time", "provider", "kind", "order", "payonce number", "number at the provider", "provider's number",

@@ -71,7 +71,7 @@ func (a *AccountReport) Findings(language i18n.Language) []string {
 func (a *AccountReport) hasOnlyForeignLines() bool {
 	var ours, others int64
 	for _, total := range a.Totals {
-		ours += total.Payments.Count + total.Refunds.Count + total.Disputes.Count
+		ours += total.Payments.Count + total.Refunds.Count
 		others += total.Others.Count
 	}
 	return ours == 0 && others > 0

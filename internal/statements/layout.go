@@ -32,6 +32,8 @@ type layout struct {
 // maxTitle limits the lines above the column names.
 const maxTitle = 100
 
+var separators = []string{",", ";", "\t", "|"}
+
 // spellings are the encodings in which column names occur. Alipay writes GBK, the others write UTF-8, and spreadsheets
 // turn one into the other.
 var spellings = []encoding.Encoding{unicode.UTF8, simplifiedchinese.GB18030}
@@ -61,7 +63,7 @@ func findSpelledHeader(formats []*Format, p part) (*layout, error) {
 			}
 			break
 		}
-		for _, separator := range []string{",", ";", "\t", "|"} {
+		for _, separator := range separators {
 			_, cells, err := newRecords(strings.NewReader(line), separator, 0).next()
 			if err != nil || len(cells) < 3 {
 				continue

@@ -5,7 +5,7 @@ DECLARE
     c_tables CONSTANT regclass[] := '{guard.operator_log, payments.orders, payments.movements, payments.order_items, payments.inventory,
                                       payments.journal, payments.outbox, payments.cases, payments.order_lookups, payments.search_terms,
                                       payments.late_changes, payments.provider_ids, payments.deferred_erasures,
-                                      payments.returns}';
+                                      payments.returns, payments.unreviewed_imports}';
     v_table  regclass;
     v_name   text;
 BEGIN

@@ -12,32 +12,43 @@ const spreadsheetDigits = 15
 
 var scientific = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 
-// checkRounding returns an error if a spreadsheet has rounded the IDs. One sign is an ID such as 2.02612E+15.
+const roundingAdvice = "export the file again with that column formatted as text"
+
+// Rounding detects that a spreadsheet has rounded a column of IDs. One sign is an ID such as 2.02612E+15.
 //
 // The other sign is that every numeric ID of more than 15 digits has only zeros after the 15th. That can also happen
-// by chance, so checkRounding adds up those zero digits over all IDs. For example, 12345678901234500 adds two. A total
+// by chance, so Rounding adds up those zero digits over all IDs. For example, 12345678901234500 adds two. A total
 // of one to five digits gives a warning, and six or more give an error.
-func checkRounding(ids []string) (warnings []string, err error) {
-	const advice = "export the file again with that column formatted as text"
-	zeros, example, intact := 0, "", false
-	for _, id := range ids {
-		switch {
-		case scientific.MatchString(id):
-			return nil, fmt.Errorf("a spreadsheet has rounded the ID %s: %s", id, advice)
-		case len(id) <= spreadsheetDigits || strings.Trim(id, "0123456789") != "":
-		case strings.Trim(id[spreadsheetDigits:], "0") == "":
-			zeros, example = zeros+len(id)-spreadsheetDigits, id
-		default:
-			intact = true
-		}
-	}
+type Rounding struct {
+	zeros   int
+	example string
+	intact  bool
+}
+
+// Add examines one ID, and returns an error for the first sign.
+func (r *Rounding) Add(id string) error {
 	switch {
-	case intact || zeros == 0:
-		return nil, nil
-	case zeros >= 6:
-		return nil, fmt.Errorf("a spreadsheet has rounded IDs such as %s to %d digits: %s", example, spreadsheetDigits, advice)
+	case scientific.MatchString(id):
+		return fmt.Errorf("a spreadsheet has rounded the ID %s: %s", id, roundingAdvice)
+	case len(id) <= spreadsheetDigits || strings.Trim(id, "0123456789") != "":
+	case strings.Trim(id[spreadsheetDigits:], "0") == "":
+		r.zeros, r.example = r.zeros+len(id)-spreadsheetDigits, id
+	default:
+		r.intact = true
 	}
-	return []string{fmt.Sprintf("a spreadsheet may have rounded the ID %s; if so, %s", example, advice)}, nil
+	return nil
+}
+
+// Check reports the second sign.
+func (r *Rounding) Check() (warnings []string, err error) {
+	switch {
+	case r.intact || r.zeros == 0:
+		return nil, nil
+	case r.zeros >= 6:
+		return nil, fmt.Errorf("a spreadsheet has rounded IDs such as %s to %d digits: %s",
+			r.example, spreadsheetDigits, roundingAdvice)
+	}
+	return []string{fmt.Sprintf("a spreadsheet may have rounded the ID %s; if so, %s", r.example, roundingAdvice)}, nil
 }
 
 var (

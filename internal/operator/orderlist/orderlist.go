@@ -58,8 +58,12 @@ func Read(file io.Reader) (ids, warnings []string, err error) {
 		return nil, nil, cmp.Or(err, errors.New("the file has no order ID"))
 	}
 	ids = slices.Sorted(maps.Keys(found.ids))
-	rounding, err := checkRounding(ids)
-	return ids, append(found.warnings, rounding...), err
+	var rounding Rounding
+	for _, id := range ids {
+		err = cmp.Or(err, rounding.Add(id))
+	}
+	warnings, rounded := rounding.Check()
+	return ids, append(found.warnings, warnings...), cmp.Or(err, rounded)
 }
 
 // collector gathers the IDs of a file, and the first warning of each kind.

@@ -42,6 +42,7 @@ var events = map[string]eventText{
 	"charge_failed/reversed": {i18n.Text{"{provider} reversed the payment. The buyer is not charged.", "{provider}已撤销该笔付款，买家未被扣款。"}, Calm},
 	"charge_failed/returned": {i18n.Text{"The buyer paid too late. {provider} reversed the payment and returned {amount}.", "买家付款过晚，{provider}已撤销该笔付款并退回{amount}。"}, Calm},
 	"charge_adopted":         {i18n.Text{"The database had lost this payment. It was recovered from {provider}.", "数据库曾丢失该笔付款记录，已从{provider}找回。"}, Calm},
+	"charge_imported":        {i18n.Text{"This payment was imported from another system.", "该笔付款由其他系统导入。"}, Calm},
 	"charge_released":        {i18n.Text{"No money moved. The buyer can try again.", "未发生扣款，买家可以重新付款。"}, Calm},
 	"charge_released/asked":  {i18n.Text{"We asked; no money had moved. The buyer can try again.", "经查询，未发生扣款，买家可以重新付款。"}, Calm},
 

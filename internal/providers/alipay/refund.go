@@ -62,7 +62,7 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) (
 		// its current documentation a failure, so the refund stays in doubt.
 		return psp.Response{Message: "Alipay reports the refund's amount, but no refund_status"}.ForRefund()
 	}
-	if result.Verdict == psp.Succeeded && result.Paid != request.Money {
+	if result.Verdict == psp.Succeeded && result.Paid != request.Money && request.Money.Amount > 0 {
 		result.Verdict = psp.InDoubt
 		result.Err = fmt.Errorf("alipay: refund %s is over %d fen, not %d", request.RefundID, result.Paid.Amount, request.Money.Amount)
 	}

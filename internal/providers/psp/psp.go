@@ -254,6 +254,7 @@ type Provider interface {
 	// paid charge returns Succeeded. Any other outcome changes nothing, and Close is called again.
 	Close(context.Context, Trade) CloseResult
 	Refund(context.Context, RefundRequest) RefundResult
+	// QueryRefund accepts the amount 0 if the provider is no RefundLister. Paid is then set for any refund that exists.
 	QueryRefund(context.Context, RefundRequest) RefundResult
 	// ParseNotification verifies and parses a webhook from its raw body. It returns an error if the webhook
 	// is forged, stale or for another account.

@@ -128,7 +128,8 @@ func refundResult(request psp.RefundRequest, reported *refunddomestic.Refund, ca
 	}
 	result.Code, result.TradeNo = string(*reported.Status), text(reported.RefundId)
 	result.Verdict = refundStates[result.Code]
-	if *reported.Amount.Refund != request.Money.Amount || text(reported.Amount.Currency) != currency {
+	isAnyAmount := request.Money.Amount == 0
+	if *reported.Amount.Refund != request.Money.Amount && !isAnyAmount || text(reported.Amount.Currency) != currency {
 		result.Verdict = psp.InDoubt
 		result.Err = fmt.Errorf("wechat: refund %s is over %d %s, not %d fen",
 			request.RefundID, *reported.Amount.Refund, text(reported.Amount.Currency), request.Money.Amount)
@@ -140,7 +141,7 @@ func refundResult(request psp.RefundRequest, reported *refunddomestic.Refund, ca
 		result.Destination = psp.ToMerchant
 	}
 	result.Ended, result.Spent = result.Code == refundClosed, result.Code == refundClosed
-	if result.Verdict == psp.Succeeded {
+	if result.Verdict == psp.Succeeded || isAnyAmount {
 		result.Paid = money.Money{Amount: *reported.Amount.Refund, Currency: currency}
 	}
 	return result

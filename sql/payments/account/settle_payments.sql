@@ -50,8 +50,12 @@ BEGIN
      WHERE o.merchant = p_merchant AND o.order_id = p_order_id
        AND (o.withheld <> v_withheld OR o.uneventful IS NOT FALSE);
     IF v_order.withheld AND NOT v_withheld THEN
+        -- The system that took an imported payment has confirmed its order.
         PERFORM 1 FROM payments.outbox AS e
-          WHERE e.merchant = p_merchant AND e.order_id = p_order_id AND e.kind = 'order_confirmation';
+          WHERE e.merchant = p_merchant AND e.order_id = p_order_id AND e.kind = 'order_confirmation'
+         UNION ALL
+         SELECT 1 FROM payments.movements AS m
+          WHERE m.merchant = p_merchant AND m.movement_id = v_order.paid_charge_id AND m.origin = 'imported_paid';
         PERFORM payments.emit_event(p_merchant => p_merchant, p_order_id => p_order_id,
                                     p_kind => CASE WHEN FOUND THEN 'order_deliverable' ELSE 'order_confirmation' END);
     END IF;

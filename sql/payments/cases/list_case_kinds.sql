@@ -36,7 +36,7 @@ BEGIN
             ('unknown_charge', '{awaits_charge, may_owe}'),
             -- The provider's payment time is earlier than the charge's creation. The payment probably belongs to
             -- another system, so it was not applied.
-            ('earlier_payment', '{holds_charge, unproven}'),
+            ('earlier_payment', '{holds_charge, unproven, awaits_charge}'),
             -- An order was paid after its stock had been released and sold to another buyer.
             ('oversold', '{affects_account, offers_refund, ends_with_refund, holds_delivery}'),
             -- A payment arrived after its order had closed.

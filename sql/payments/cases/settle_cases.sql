@@ -1,5 +1,5 @@
--- Resolves each unknown_order or unknown_charge case whose payment has since been stored as a succeeded charge. This
--- happens, for example, when recovery restores a charge that was lost in a failover.
+-- Resolves each case with the trait awaits_charge whose payment has since been stored as a succeeded charge. This
+-- happens when the charge is imported, or when recovery restores one that was lost in a failover.
 --
 -- Locks: the cases that it resolves.
 CREATE OR REPLACE FUNCTION payments.settle_cases(p_node text DEFAULT '')

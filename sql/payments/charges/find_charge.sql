@@ -13,13 +13,14 @@ DECLARE
     v_account  text := p_evidence.account; -- A listed merchant's account has the merchant's name, which selects the shard on Citus.
 BEGIN
     -- A reference that is a charge ID comes from metadata, which people can edit. It serves only to find a charge whose
-    -- provider ID is not stored yet.
-    IF p_evidence.number IS NULL OR p_evidence.number = p_evidence.mark THEN
+    -- provider ID is not stored yet. An imported Stripe payment's metadata can look like a legacy reference.
+    IF p_evidence.number IS NULL OR p_evidence.number = p_evidence.mark OR p_evidence.provider = 'stripe' THEN
         SELECT * INTO v_charge
           FROM payments.movements AS m
          WHERE (v_account = '' OR m.merchant = v_account)
            AND m.trade_no COLLATE "C" = p_evidence.trade_no AND m.provider = p_evidence.provider AND m.account = p_evidence.account
-           AND m.kind = 'charge'
+           AND m.kind = 'charge' AND (coalesce(p_evidence.number = p_evidence.mark, p_evidence.number IS NULL)
+                                      OR m.origin IN ('imported_paid', 'imported_unpaid'))
          ORDER BY m.status = 'succeeded' DESC, m.created_at
          LIMIT 1;
         IF FOUND OR p_evidence.number IS NULL THEN

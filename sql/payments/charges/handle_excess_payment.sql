@@ -6,6 +6,7 @@
 --      - One of the two payments may already have been refunded, in commits that the database has lost.
 --   2. Hold it if it has a refund of an unknown amount.
 --   3. Store an automatic refund if p_auto_refund is true and the charge has a reference (number is not null).
+--      Neither payment may have been imported as paid, because only the importer's word ties it to the order.
 --   4. Leave it owed, which opens second_payment if the order is paid, or paid_after_close if it is not.
 --
 -- The caller has locked the order.
@@ -39,7 +40,9 @@ BEGIN
         p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id, p_hold => v_hold);
     -- p_charge.number is the charge's reference. It is null if another payment already has that reference. The
     -- provider could then refund the wrong payment, so no refund is made automatically.
-    IF v_hold IS NULL AND p_auto_refund AND p_charge.number IS NOT NULL THEN
+    IF v_hold IS NULL AND p_auto_refund AND p_charge.number IS NOT NULL
+        AND ('imported_paid' IN (p_charge.origin, p_paid_by.origin)) IS NOT TRUE
+    THEN
         v_refund := payments.add_automatic_refund(p_charge => p_charge, p_amount => p_charge.amount);
         PERFORM payments.write_journal(p_attempt => v_refund, p_event => 'payment_goes_back', p_detail => jsonb_build_object('why', v_reason));
     END IF;

@@ -10,6 +10,7 @@ AS $function$
 BEGIN
     IF (right(p_charge.number, char_length(p_charge.order_id)) = p_charge.order_id
         AND p_charge.number <> p_charge.movement_id) IS NOT TRUE
+        OR p_charge.origin IN ('imported_paid', 'imported_unpaid') -- The import says that it is ours.
     THEN
         RETURN false;
     END IF;

@@ -54,7 +54,7 @@ BEGIN
         --     of ours would have come back with it.
         --   - An earlier report about this charge was already classified as earlier_payment.
         WHEN p_evidence.mark IS NULL AND v_charge.status <> 'succeeded' AND p_evidence.paid_at IS NOT NULL
-            AND NOT v_is_known
+            AND NOT v_is_known AND v_charge.origin NOT IN ('imported_paid', 'imported_unpaid')
             AND (p_evidence.paid_at < v_charge.created_at - c_clock_skew OR p_evidence.first_request OR v_charge.failure_code = 'earlier_payment')
             THEN 'earlier_payment'
         WHEN v_charge.status = 'succeeded' AND v_charge.trade_no <> p_evidence.trade_no THEN 'other_payment'

@@ -1,4 +1,5 @@
--- Lists our transactions at the providers in a period: the statement lines, and the movements that no statement has.
+-- Lists the transactions at the providers in a period: the statement lines, and the movements that no statement has. A
+-- payment, refund or dispute whose amount "known" is null is another program's.
 CREATE OR REPLACE FUNCTION payments.statement_log(
     p_first     date,
     p_last      date,
@@ -43,7 +44,6 @@ BEGIN
            l.coupon, coalesce(l.settled, CASE WHEN l.fee_in = l.currency THEN l.amount ELSE 0 END), l.tax, l.withheld
       FROM payments.statement_lines AS l
      WHERE l.day BETWEEN p_first AND p_last AND l.account = coalesce(p_account, l.account) AND l.in_force AND NOT l.mirrored
-       AND (l.known IS NOT NULL OR l.kind IN ('fee', 'payout', 'other'))
     UNION ALL
     SELECT o.day, o.provider, o.at, o.kind, '', NULL, o.number, o.trade_no, o.refund_no, o.currency, o.amount, NULL,
            0, o.currency, NULL, true, o.account, NULL, 0, o.amount, 0, 0

@@ -1,5 +1,5 @@
 -- Reconciles imported statements again, because a status query or a webhook may have settled a difference since the
--- import.
+-- import. Another program's lines are matched again if their payment has since been imported as a charge.
 CREATE OR REPLACE FUNCTION payments.statement_review(p_account text)
 RETURNS void
 LANGUAGE plpgsql
@@ -17,10 +17,24 @@ BEGIN
         RETURN;
     END IF;
     FOR v_account IN
+        WITH taken AS (DELETE FROM payments.unreviewed_imports AS u WHERE p_account IS NULL OR u.account = p_account
+                       RETURNING u.*)
+        SELECT t.provider, t.account, min(t.paid_at) AS since,
+               array_agg(t.trade_no) || array_agg(t.number) AS ids
+          FROM taken AS t GROUP BY t.provider, t.account
+    LOOP
+        UPDATE payments.statement_lines AS l
+           SET difference = 'unsettled'
+         WHERE l.day >= v_account.since::date - 1 AND l.provider = v_account.provider AND l.account = v_account.account
+           AND l.in_force AND NOT l.mirrored AND l.known IS NULL AND l.kind NOT IN ('fee', 'payout', 'other')
+           AND (l.trade_no IN (SELECT unnest(v_account.ids)) OR l.number IN (SELECT unnest(v_account.ids)));
+    END LOOP;
+    FOR v_account IN
         SELECT DISTINCT l.provider, l.account
           FROM payments.statement_lines AS l
          WHERE l.difference IS NOT NULL AND l.in_force
-           AND (l.account = p_account OR p_account IS NULL AND (l.day >= v_since OR l.difference = 'awaited'))
+           AND (l.account = p_account
+                OR p_account IS NULL AND (l.day >= v_since OR l.difference IN ('awaited', 'unsettled')))
         UNION
         SELECT t.provider, t.account FROM payments.statements AS t WHERE t.funds AND t.matched IS NULL AND t.account = coalesce(p_account, t.account)
     LOOP

@@ -1,4 +1,4 @@
--- Sums the rows of statement_log for one month by day, kind and currency. A movement that appears in no statement
+-- Sums our rows of statement_log for one month by day, kind and currency. A movement that appears in no statement
 -- counts with the amount that payonce recorded.
 CREATE OR REPLACE FUNCTION payments.statement_sum_log(p_provider text, p_account text, p_month date)
 RETURNS jsonb
@@ -21,6 +21,7 @@ BEGIN
                   FROM payments.statement_log(p_first => p_month, p_last => v_last, p_providers => ARRAY[p_provider], p_zones => ARRAY[v_zone],
                                               p_account => p_account) AS l
                  WHERE l.provider = p_provider
+                   AND (l.known IS NOT NULL OR l.kind NOT IN ('payment', 'refund', 'dispute', 'dispute_won'))
                  GROUP BY l.day, l.kind, l.currency, l.fee_in) AS s));
 END;
 $function$;

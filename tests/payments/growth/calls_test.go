@@ -19,7 +19,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/api"
+	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/payments"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // call is something to measure. Its function prepares it, and returns the part that counts.
@@ -204,6 +207,15 @@ func (s *shop) listWrites() map[string]func() func() {
 		"POST /v1/orders/{id}/cancel": on(s.create, action("cancel")),
 		"POST /v1/orders/{id}/refuse": on(s.pay, action("refuse")),
 		"POST /v1/orders/{id}/erase":  on(s.pay, action("erase")),
+		// The merchants share their accounts, so the route would refuse before it does this work.
+		"POST /v1/orders/{id}/import": on(s.name, func(order string) {
+			psptest.Control(s.t, s.simulator+"/payments",
+				`{"provider":"alipay","out_trade_no":"`+order+`","amount":1000,"currency":"CNY"}`, nil)
+			require.NoError(s.t, s.served.Service.ImportCharge(s.t.Context(), payments.ImportRequest{
+				Merchant: "shop", OrderID: order, Provider: "alipay", Number: order,
+				Money: money.Money{Amount: 1000, Currency: "CNY"},
+			}))
+		}),
 		"PUT /v1/stock/{sku}": on(s.name, func(string) {
 			s.send("shop", http.MethodPut, "/v1/stock/tea", `{"on_hand":1000}`)
 		}),

@@ -25,6 +25,7 @@ func TestRights(t *testing.T) {
 		{http.MethodPost, "/v1/charges", chargeBody("order-2", 1000), apikeys.MayCharge},
 		{http.MethodPost, "/v1/orders/nobodys/cancel", "", apikeys.MayCharge},
 		{http.MethodPost, "/v1/orders/nobodys/erase", "", apikeys.MayRefund},
+		{http.MethodPost, "/v1/orders/nobodys/import", "{}", apikeys.MayRefund},
 		{http.MethodPost, "/v1/orders/nobodys/refuse", "", apikeys.MayRefund},
 		{http.MethodPost, "/v1/refunds", `{"order_id":"nobodys","amount":1}`, apikeys.MayRefund},
 	}
