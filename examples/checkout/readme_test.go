@@ -4,6 +4,7 @@ package main
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -75,6 +76,27 @@ func TestReadmeSteps(t *testing.T) {
 		b.fitsScreens("extra." + language)
 		require.Equal(t, 2, b.countShipments())
 		require.Equal(t, []string{"alipay charge", "alipay charge", "wechat charge", "wechat refund"}, b.charged())
+	}
+}
+
+// A phone shows no code, so the READMEs give it steps of its own.
+func TestReadmeStepsOnAPhone(t *testing.T) {
+	t.Parallel()
+	for language, readme := range map[string]string{"en": "README.md", "zh": "README.zh-CN.md"} {
+		page, err := os.ReadFile("../../" + readme)
+		require.NoError(t, err)
+		steps := regexp.MustCompile(`(On a phone|在手机上).*`).FindString(string(page))
+		b := open(t).buyer(language)
+		b.takesPhone()
+		b.pays("wechat", 1)
+		for _, control := range []string{"button[value=pay]", "#back"} {
+			b.do(chromedp.WaitVisible(chromedp.CSS(control)))
+			require.Contains(t, steps, eval[string](b, `document.querySelector("`+control+`").innerText`), readme)
+			b.do(chromedp.Click(chromedp.CSS(control)), chromedp.WaitVisible(chromedp.CSS(
+				"#state[data-state=paid], main[data-state=shipped]")))
+		}
+		b.sees("shipped")
+		require.Equal(t, []string{"wechat charge"}, b.charged())
 	}
 }
 
