@@ -10,6 +10,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -69,15 +70,18 @@ func TestAccountsChangeNoDeliveryAndSendNothing(t *testing.T) {
 func restoreHistories(t *testing.T, histories []string) *pgtest.DB {
 	db := pgtest.Empty(t)
 	require.NoError(t, lastRelease.Restore(t.Context(), db.Conn(t)))
+	addHistories(t, db.Conn(t), histories)
+	return db
+}
+
+func addHistories(t *testing.T, conn *pgx.Conn, histories []string) {
 	script, err := os.ReadFile("testdata/act.sql")
 	require.NoError(t, err)
-	conn := db.Conn(t)
 	pgtest.RunScript(t, conn, string(script))
 	for i, history := range histories {
 		_, err := conn.Exec(t.Context(), "SELECT public.act($1, string_to_array($2, ', '))", fmt.Sprint("h", i), history)
 		require.NoError(t, err, history)
 	}
-	return db
 }
 
 // storedAccounts maps a history of the last release to its order after the upgrade. That is why the order is not

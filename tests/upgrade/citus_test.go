@@ -3,9 +3,12 @@
 package upgrade
 
 import (
+	"fmt"
+	"maps"
 	"net/url"
 	"os"
 	"os/exec"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -44,6 +47,28 @@ func startCluster(t *testing.T) *pgtest.DB {
 
 func TestTheLastReleasesServersWriteNothingOnCitus(t *testing.T) {
 	upgradeUnderOldServers(t, startCluster(t), "--distribute")
+}
+
+func TestStoredDebtsBecomeAccountsOnCitus(t *testing.T) {
+	db, released := startCluster(t), releasedProgram(t, lastRelease)
+	histories := slices.Sorted(maps.Keys(storedAccounts))
+	conn := db.Conn(t)
+	pgtest.RunScript(t, conn, "SET citus.enable_ddl_propagation = off")
+	require.NoError(t, lastRelease.Restore(t.Context(), conn))
+	addHistories(t, conn, histories)
+	// A merchant with a key would have to be listed.
+	pgtest.RunScript(t, conn, "UPDATE payments.api_keys SET revoked_at = now()")
+	runCommand(t, db, released, "migrate", "--distribute")
+
+	require.Len(t, migrateAndList(t, db), 2)
+	conn = db.Conn(t)
+	for i, history := range histories {
+		reason := queryStrings(t, conn, fmt.Sprintf(
+			"SELECT coalesce(undeliverable_reason, 'deliverable') FROM payments.get_order('owes', 'h%d')", i))[0]
+		owed := queryStrings(t, conn, fmt.Sprintf(
+			"SELECT sum(owed)::text FROM payments.returns WHERE merchant = 'owes' AND order_id = 'h%d'", i))[0]
+		require.Contains(t, storedAccounts[history], reason+", owes "+owed+",", history)
+	}
 }
 
 func TestRollbackOfALaterReleaseOnCitus(t *testing.T) {

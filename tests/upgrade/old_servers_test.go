@@ -35,7 +35,9 @@ func upgradeUnderOldServers(t *testing.T, db *pgtest.DB, firstFlags ...string) {
 	// The upgrade must fill such orders, or the lists at the end would lack them.
 	pgtest.RunScript(t, db.Conn(t),
 		"UPDATE payments.orders SET lane = '?', uneventful = NULL WHERE order_id LIKE 'round0%'")
-	s.pay("portal", "stripe")
+	s.pay("paid", "stripe")
+	s.holdBuyer("waiting")
+	s.send(chargeCall("waiting", "wechat"), http.StatusCreated)
 
 	d.runPrinted("upgrade")
 	require.False(t, d.findsOldFunctions("check"))
@@ -43,16 +45,15 @@ func upgradeUnderOldServers(t *testing.T, db *pgtest.DB, firstFlags ...string) {
 	d.newFunctions = d.readFunctions()
 	conn := db.Conn(t)
 	rows, entries := queryStrings(t, conn, listMoneyRows), len(d.simulator.Ledger())
-	for _, c := range []call{chargeCall("new", "stripe"), refundCall("portal", "portal1", 300), retry} {
+	for _, c := range []call{chargeCall("new", "stripe"), refundCall("paid", "paid1", 300), retry} {
 		got, err := c.send(t.Context(), d.servers[0])
 		require.NoError(t, err)
 		require.Equal(t, http.StatusServiceUnavailable, got.Status, got.Body)
 		require.NotEmpty(t, got.RetryAfter)
 	}
 	require.Len(t, d.simulator.Ledger(), entries, "no request reached a provider")
-	trade := queryStrings(t, conn, "SELECT trade_no FROM payments.movements WHERE order_id = 'portal'")[0]
-	require.NoError(t, d.simulator.RefundInCardDashboard("stripe", trade, 100))
-	awaitText(t, d.running[0].ReadLog, "apply_webhook")
+	require.NoError(t, d.simulator.Act("wechat", "waiting", "pay"))
+	awaitText(t, d.running[0].ReadLog, "could not apply a webhook")
 	require.ElementsMatch(t, rows, queryStrings(t, conn, listMoneyRows))
 
 	require.NoError(t, d.running[0].Stop())
@@ -65,7 +66,7 @@ func upgradeUnderOldServers(t *testing.T, db *pgtest.DB, firstFlags ...string) {
 
 	require.NoError(t, d.start(0, d.newer, "--auto-migrate"))
 	d.restart(1, d.newer)
-	s.poll(orderCall("portal"), http.StatusOK, `"refunded":100`)
+	s.poll(orderCall("waiting"), http.StatusOK, `"deliverable":true`)
 	s.poll(retry, http.StatusCreated, "")
 	s.poll(orderCall("latealipay"), http.StatusOK, `"refunded":300`)
 	require.Equal(t, int64(300), d.sumLedger()["refund latealipay"])

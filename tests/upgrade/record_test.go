@@ -179,12 +179,6 @@ func (r *recorder) createOrder(order, sku string) {
 		`{"order_id":%q,"amount":1000,"currency":"CNY","items":[{"sku":%q,"quantity":1}],"metadata":{"cart":"7"}}`, order, sku)}, http.StatusCreated)
 }
 
-func (r *recorder) holdBuyer(order string) {
-	got, err := call{Method: http.MethodPut, Path: "/buyer", Body: `{"buyer":"waits","orders":"` + order + `"}`}.send(r.t.Context(), r.simulator)
-	require.NoError(r.t, err)
-	require.Equal(r.t, http.StatusOK, got.Status, got.Body)
-}
-
 func (r *recorder) actAsBuyer(provider, order, action string) {
 	r.control("/buyer", `{"provider":%q,"out_trade_no":%q,"action":%q}`, provider, order, action)
 }

@@ -80,6 +80,15 @@ func (s *scenario) armFault(provider, op, fault string, times int) {
 	s.control("/faults", `{"provider":%q,"op":%q,"fault":%q,"times":%d}`, provider, op, fault, times)
 }
 
+// holdBuyer makes the buyer of an order wait instead of paying.
+func (s *scenario) holdBuyer(order string) {
+	s.t.Helper()
+	hold := call{Method: http.MethodPut, Path: "/buyer", Body: `{"buyer":"waits","orders":"` + order + `"}`}
+	got, err := hold.send(s.t.Context(), s.simulator)
+	require.NoError(s.t, err)
+	require.Equal(s.t, http.StatusOK, got.Status, got.Body)
+}
+
 // pay charges an order, waits until it is paid and returns the id of the charge.
 func (s *scenario) pay(order, provider string) string {
 	s.t.Helper()

@@ -12,7 +12,7 @@ import (
 	"github.com/payonce/payonce/tests/upgrade"
 )
 
-// The newest release distributes the database and goes on serving, while today's program migrates it and joins in.
+// The newest release distributes the database and takes orders. Today's program migrates it, and refunds them.
 func TestClusterOfTheLastReleaseIsUpgraded(t *testing.T) {
 	p := newPlatform(t, 4)
 	current := p.program
@@ -28,22 +28,22 @@ func TestClusterOfTheLastReleaseIsUpgraded(t *testing.T) {
 		FROM (SELECT * FROM payments.orders OFFSET 0) AS o`
 	p.query(0, openCase)
 
+	require.NoError(t, old.Stop())
 	p.program = current
 	p.run("migrate")
 	require.Equal(t, "t,t", p.query(0, "SELECT withheld FROM payments.orders"))
-	upgraded := p.serve(1)
+	upgraded := p.serve(0)
 	for _, s := range p.shops {
-		s.buy(old, "beside")
 		s.buy(upgraded, "after")
-		for _, order := range []string{"before", "beside", "after"} {
+		for _, order := range []string{"before", "after"} {
 			status, body := s.send(upgraded, request{Path: fmt.Sprintf("/v1/orders/%s/refuse", order)})
 			require.Equal(t, http.StatusOK, status, body)
 		}
 	}
 	p.await("the refunds of the refused orders", func() bool {
-		return p.query(0, "SELECT count(*) FROM payments.orders WHERE status = 'refunded'") == "6"
+		return p.query(0, "SELECT count(*) FROM payments.orders WHERE status = 'refunded'") == "4"
 	})
 	for _, s := range p.shops {
-		require.Len(t, s.simulator.Ledger(), 9, "each order has a charge, a partial refund and the remainder")
+		require.Len(t, s.simulator.Ledger(), 6, "each order has a charge, a partial refund and the remainder")
 	}
 }
