@@ -463,7 +463,7 @@ CREATE INDEX movements_trade ON payments.movements USING btree (trade_no COLLATE
 CREATE UNIQUE INDEX movements_back ON payments.movements USING btree (number, provider COLLATE "C", account) WHERE kind <> 'charge'::text;
 CREATE UNIQUE INDEX movements_number ON payments.movements USING btree (number, provider COLLATE "C", account) WHERE kind = 'charge'::text AND number IS NOT NULL;
 CREATE UNIQUE INDEX movements_shared_id ON payments.movements USING btree (movement_id) WHERE kind = 'refund'::text AND account = ''::text;
-CREATE TRIGGER late_data_is_erased AFTER UPDATE OF metadata, subject, reason, next_action, saved_method ON payments.movements FOR EACH ROW WHEN ((old.origin <> 'client'::payments.origin OR old.created_at < (statement_timestamp() - '00:05:00'::interval)) AND num_nonnulls(NULLIF(new.metadata, old.metadata), NULLIF(new.subject, old.subject), NULLIF(new.reason, old.reason), NULLIF(NULLIF(new.next_action, '{}'::jsonb), old.next_action), NULLIF(NULLIF(new.token, ''::text), old.token), NULLIF(NULLIF(new.saved_method, ''::text), old.saved_method)) > 0) EXECUTE FUNCTION payments.defer_erasure();
+CREATE TRIGGER late_data_is_erased AFTER UPDATE OF metadata, subject, reason, next_action, saved_method ON payments.movements FOR EACH ROW WHEN (old.origin <> 'client'::payments.origin OR old.created_at < (statement_timestamp() - '00:05:00'::interval)) EXECUTE FUNCTION payments.defer_attempt_erasure();
 
 -- What an order buys, and where its stock stands.
 CREATE TABLE payments.order_items (

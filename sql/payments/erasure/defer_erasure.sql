@@ -1,5 +1,6 @@
 -- erase_old_orders visits each row once, in the order of creation, so it would miss personal data that is later written
--- to an existing row. These triggers queue the order for erasure after such a write, whichever function makes it.
+-- to an existing row. This trigger queues the order for erasure after such a write to it, whichever function makes it.
+-- defer_attempt_erasure does the same for its attempts.
 CREATE OR REPLACE FUNCTION payments.defer_erasure()
 RETURNS trigger
 LANGUAGE plpgsql
@@ -15,10 +16,9 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.defer_erasure() IS 'Trigger: starts the retention period of an order again when one of its rows gets personal data.';
+COMMENT ON FUNCTION payments.defer_erasure() IS 'Trigger: starts the retention period of an order again when it gets personal data.';
 
--- The triggers are created only if they are missing. CREATE OR REPLACE would block all writes to the tables at each
--- install.
+-- The trigger is created only if it is missing. CREATE OR REPLACE would block all writes to the table at each install.
 DO $do$
 BEGIN
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
@@ -26,24 +26,6 @@ BEGIN
         CREATE TRIGGER late_data_is_erased
             AFTER UPDATE OF metadata ON payments.orders
             FOR EACH ROW WHEN (new.metadata IS NOT NULL) EXECUTE FUNCTION payments.defer_erasure();
-    END IF;
-    -- The next trigger restarts the retention period when an attempt's personal data changes. It also fires when
-    -- movements.token changes, which means that a new request is resending a failed attempt. The period then restarts
-    -- even if the personal data is the same as before.
-    --
-    -- The trigger does not fire in the first five minutes of an attempt that a client started. Data written in that
-    -- time, such as the payment link, is still kept for the whole period, because erase_old_orders waits five extra
-    -- minutes.
-    IF NOT EXISTS (SELECT FROM pg_catalog.pg_trigger AS t
-                    WHERE t.tgrelid = 'payments.movements'::pg_catalog.regclass AND t.tgname = 'late_data_is_erased') THEN
-        CREATE TRIGGER late_data_is_erased
-            AFTER UPDATE OF metadata, subject, reason, next_action, saved_method ON payments.movements
-            FOR EACH ROW
-            WHEN ((old.origin <> 'client' OR old.created_at < pg_catalog.statement_timestamp() - interval '5 minutes')
-                  AND pg_catalog.num_nonnulls(nullif(new.metadata, old.metadata), nullif(new.subject, old.subject), nullif(new.reason, old.reason),
-                                              nullif(nullif(new.next_action, '{}'), old.next_action), nullif(nullif(new.token, ''), old.token),
-                                              nullif(nullif(new.saved_method, ''), old.saved_method)) > 0)
-            EXECUTE FUNCTION payments.defer_erasure();
     END IF;
 END;
 $do$;
