@@ -84,7 +84,7 @@ CREATE TYPE payments.payment_account AS (
     awaited bigint, external bigint, stranded bigint, at_provider bigint, lost bigint, contested bigint,
     exchange bigint, written_off bigint, promised bigint, returned bigint, remainder bigint, refundable bigint,
     owed bigint, excess bigint, hold text, case_id bigint, has_case boolean, needs_case boolean, case_kind text,
-    at_stake bigint, is_due boolean, reason text, can_deliver boolean, status text
+    unsent bigint, at_stake bigint, is_due boolean, reason text, can_deliver boolean, status text
 );
 COMMENT ON TYPE payments.payment_account IS 'The account of a succeeded charge, as describe_payment derives it.';
 COMMENT ON COLUMN payments.payment_account.charge_id IS 'The payment.';
@@ -108,6 +108,8 @@ COMMENT ON COLUMN payments.payment_account.returned IS
 'refunded and lost. For an order''s own payment, also what its extra payments have lost beyond their amounts.';
 COMMENT ON COLUMN payments.payment_account.remainder IS 'What has neither gone back nor left for the buyer.';
 COMMENT ON COLUMN payments.payment_account.refundable IS 'What a new refund may take.';
+COMMENT ON COLUMN payments.payment_account.unsent IS
+'What is promised and has not left for the buyer, even under a hold. It is negative if more has left.';
 COMMENT ON COLUMN payments.payment_account.owed IS 'The debt to the buyer.';
 COMMENT ON COLUMN payments.payment_account.excess IS 'What has gone back beyond the promise or the payment.';
 COMMENT ON COLUMN payments.payment_account.hold IS

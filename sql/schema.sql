@@ -1431,6 +1431,8 @@ CREATE TYPE payments.payment_account AS (
     needs_case boolean,
     -- The kind of that case; null if an open one is to be resolved.
     case_kind text,
+    -- What is promised and has not left for the buyer, even under a hold. It is negative if more has left.
+    unsent bigint,
     -- What resolving that case writes off: the debt, including what a retry or a dispute may yet return, or the held rest.
     at_stake bigint,
     -- The debt waits for a retry, by the reconciler or by a client.

@@ -143,6 +143,8 @@ func (f *fields) id(name string, need need) string {
 	id := f.text(name, need)
 	if id != "" && !httpserver.IsID(id) {
 		f.reject(name, "must have 1 to 64 printable ASCII characters")
+	} else if id == "." || id == ".." {
+		f.reject(name, "must not be . or .., which no URL can name")
 	}
 	return id
 }

@@ -42,7 +42,7 @@ func (api *API) importCharge(w http.ResponseWriter, r *http.Request) {
 	} else if shares {
 		httpserver.WriteProblem(w, notPermitted.Detail("Merchants share this provider account: use payonce orders import."))
 	} else {
-		api.writeOrder(w, r, merchant, id)
+		api.writeOrder(w, r, http.StatusOK, merchant, id)
 	}
 }
 

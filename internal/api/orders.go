@@ -149,109 +149,72 @@ func (f *fields) items() []payments.OrderItem {
 
 // getOrder is GET /v1/orders/{id}. Another merchant's order is not found.
 func (api *API) getOrder(w http.ResponseWriter, r *http.Request) {
-	merchant, id, ok := api.authenticateWithID(w, r)
-	if !ok {
-		return
+	if merchant, id, ok := api.authenticateWithID(w, r); ok {
+		api.writeOrder(w, r, http.StatusOK, merchant, id)
 	}
-	api.writeOrder(w, r, merchant, id)
 }
 
-func (api *API) writeOrder(w http.ResponseWriter, r *http.Request, merchant, id string) {
-	order, err := api.payments.Order(r.Context(), merchant, id)
-	if err != nil {
-		api.failRead(w, r, err)
-		return
-	}
-	writeJSON(w, orderBodyOf(order))
-}
-
-// cancelOrder is POST /v1/orders/{id}/cancel. It needs no idempotency key: repeating it is
-// harmless.
+// cancelOrder is POST /v1/orders/{id}/cancel.
 func (api *API) cancelOrder(w http.ResponseWriter, r *http.Request) {
-	merchant, id, ok := api.authenticateWithID(w, r)
-	if !ok {
-		return
+	if merchant, id, ok := api.authenticateWithID(w, r); ok {
+		api.changeOrder(w, r, merchant, id, api.payments.CancelOrder)
 	}
-	info := httpserver.InfoOf(r.Context())
-	info.OrderID = id
-	outcome, err := api.payments.CancelOrder(r.Context(), merchant, id)
-	if err != nil {
-		api.failDatabase(w, r, err)
-		return
-	}
-	info.Outcome = string(outcome)
-	if outcome != payments.Closed && outcome != payments.Closing {
-		api.writeOrderOutcome(w, r, id, outcome)
-		return
-	}
-	order, err := api.payments.Order(r.Context(), merchant, id)
-	if err != nil {
-		api.failRead(w, r, err)
-		return
-	}
-	status := http.StatusOK
-	if outcome == payments.Closing {
-		status = http.StatusAccepted
-	}
-	writeJSONStatus(w, status, orderBodyOf(order))
 }
 
-// refuseOrder is POST /v1/orders/{id}/refuse. Like a cancel, it needs no idempotency key.
+// refuseOrder is POST /v1/orders/{id}/refuse.
 func (api *API) refuseOrder(w http.ResponseWriter, r *http.Request) {
 	merchant, id, ok := api.authenticateWithID(w, r)
 	if !ok {
 		return
 	}
-	info := httpserver.InfoOf(r.Context())
-	info.OrderID = id
 	// A caller who sends an amount expects a partial refund, and a refusal cannot be undone.
 	if rejected := checkNoFields(w, r); rejected != nil {
 		httpserver.WriteProblem(w, *rejected)
 		return
 	}
-	outcome, err := api.payments.RefuseOrder(r.Context(), merchant, id)
-	if err != nil {
-		api.failDatabase(w, r, err)
-		return
-	}
-	info.Outcome = string(outcome)
-	if outcome != payments.Refused {
-		api.writeOrderOutcome(w, r, id, outcome)
-		return
-	}
-	api.writeOrder(w, r, merchant, id)
+	api.changeOrder(w, r, merchant, id, api.payments.RefuseOrder)
 }
 
-// eraseOrder is POST /v1/orders/{id}/erase. Like a cancel, it needs no idempotency key.
+// eraseOrder is POST /v1/orders/{id}/erase.
 func (api *API) eraseOrder(w http.ResponseWriter, r *http.Request) {
-	merchant, id, ok := api.authenticateWithID(w, r)
-	if !ok {
-		return
+	if merchant, id, ok := api.authenticateWithID(w, r); ok {
+		api.changeOrder(w, r, merchant, id, api.payments.EraseOrder)
 	}
+}
+
+// changeOrder makes a change that is harmless to repeat, and so needs no idempotency key. It responds with the order.
+func (api *API) changeOrder(
+	w http.ResponseWriter, r *http.Request, merchant, id string,
+	change func(ctx context.Context, merchant, id string) (guard.Outcome, error),
+) {
 	info := httpserver.InfoOf(r.Context())
 	info.OrderID = id
-	outcome, err := api.payments.EraseOrder(r.Context(), merchant, id)
+	outcome, err := change(r.Context(), merchant, id)
 	if err != nil {
 		api.failDatabase(w, r, err)
 		return
 	}
 	info.Outcome = string(outcome)
-	if outcome == payments.ChargeInProgress {
-		kind := problemByOutcome[outcome].Says("Nothing was erased: a charge has no final status. Cancel the order or wait, then try again.")
-		p := problem{Problem: kind.Problem()}
+	switch outcome {
+	case payments.Closed, payments.Refused, payments.Erased:
+		api.writeOrder(w, r, http.StatusOK, merchant, id)
+	case payments.Closing:
+		api.writeOrder(w, r, http.StatusAccepted, merchant, id)
+	case payments.ChargeInProgress: // Only an erasure waits for charges.
+		const why = "Nothing was erased: a charge has no final status. Cancel the order or wait, then try again."
+		p := problem{Problem: problemByOutcome[outcome].Says(why).Problem()}
 		p.OrderID = id
 		httpserver.WriteProblem(w, p)
-		return
+	default:
+		api.writeResult(w, r, payments.Result{Outcome: outcome, Movement: payments.Movement{OrderID: id}})
 	}
-	if outcome != payments.Erased {
-		api.writeOrderOutcome(w, r, id, outcome)
-		return
-	}
-	api.writeOrder(w, r, merchant, id)
 }
 
-// writeOrderOutcome writes the problem for an outcome that left an order unchanged.
-func (api *API) writeOrderOutcome(w http.ResponseWriter, r *http.Request, id string, outcome guard.Outcome) {
-	order := payments.Movement{OrderID: id}
-	api.writeResult(w, r, payments.Result{Outcome: outcome, Movement: order})
+func (api *API) writeOrder(w http.ResponseWriter, r *http.Request, status int, merchant, id string) {
+	order, err := api.payments.Order(r.Context(), merchant, id)
+	if err != nil {
+		api.failRead(w, r, err)
+		return
+	}
+	writeJSONStatus(w, status, orderBodyOf(order))
 }

@@ -1,6 +1,7 @@
 package casetext
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -433,7 +434,7 @@ var cases = map[string]advice{
 		i18n.Text{"Amounts differ", "金额不一致"},
 		i18n.Text{
 			"{provider}'s statement[ of {day}] does not agree with payonce on the amount[: {amount} there, {known} here].",
-			"{provider}[ {day}]账单金额为{amount_or_money}，本系统为{known_or_other}。",
+			"{provider}[ {day}]的账单金额与本系统不一致[：账单为{amount}，本系统为{known}]。",
 		},
 		i18n.Text{"Look the payment[ {trade_no}] up in {portal}: one of the two amounts is wrong.", "请在{portal}核对该笔付款[（交易号{trade_no}）]，两个金额中有一个不正确。"},
 	},
@@ -482,9 +483,9 @@ var cases = map[string]advice{
 			"{provider}[ {day}]的账单冲正了一笔付款[{amount}]，而本系统未记录其失败。",
 		},
 		i18n.Text{
-			"Stop the delivery, and check the payment[ {trade_no}] in {portal}. " +
-				"If the money is gone, have your shop refuse the order before you close this case, or it becomes deliverable again.",
-			"请暂停发货，并在{portal}核实该笔付款[（交易号{trade_no}）]。如果款项确已退回，请先由店铺拒绝该订单再关闭本事项，否则订单会恢复为可发货。",
+			"Stop the delivery, and check the payment[ {trade_no}] in {portal}.\n" +
+				"Close this case, which writes the payment off. If you do have the money, then deliver the order.",
+			"请暂停发货，并在{portal}核实该笔付款[（交易号{trade_no}）]。\n关闭本事项，该笔付款随之核销。如款项仍在，请随后放行订单。",
 		},
 	},
 	"duplicate_line": {
@@ -570,12 +571,7 @@ func (c Case) explainFailure(locale i18n.Locale) string {
 	return ExplainRefundFailure(locale, c.provider(), c.failureCode(), "")
 }
 
-func (c Case) provider() string {
-	if provider := c.fact("provider"); provider != "" {
-		return provider
-	}
-	return c.Provider
-}
+func (c Case) provider() string { return cmp.Or(c.fact("provider"), c.Provider) }
 
 func textOf(c Case, action Action) advice {
 	switch {
@@ -626,7 +622,7 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	}
 	facts["excess"] = formatAmount(locale, c, "excess")
 	facts["fee"], facts["agreed_fee"] = formatFee(c, "fee"), formatFee(c, "agreed_fee")
-	facts["amount_or_money"] = either(facts["amount"], i18n.Text{"the money", "款项"}[locale.Language])
+	facts["amount_or_money"] = cmp.Or(facts["amount"], i18n.Text{"the money", "款项"}[locale.Language])
 	if day, err := time.Parse(time.DateOnly, c.fact("day")); err == nil {
 		facts["day"] = i18n.Locale{Language: locale.Language, Now: locale.Now}.Day(day) // the provider's day must not shift with the user's time zone
 	}
@@ -668,13 +664,6 @@ func formatSteps(locale i18n.Locale, todo i18n.Text, facts i18n.Facts) (text str
 	return strings.Join(numbered, " "), steps
 }
 
-func either(text, otherwise string) string {
-	if text == "" {
-		return otherwise
-	}
-	return text
-}
-
 // formatAmount formats the amount in c.Detail[name]. It drops the sign, because the texts say which way the money
 // moved.
 func formatAmount(locale i18n.Locale, c Case, name string) string {
@@ -682,7 +671,7 @@ func formatAmount(locale i18n.Locale, c Case, name string) string {
 	if err != nil || amount == 0 {
 		return ""
 	}
-	return locale.Money(max(amount, -amount), either(c.fact("currency"), c.Currency))
+	return locale.Money(max(amount, -amount), cmp.Or(c.fact("currency"), c.Currency))
 }
 
 // formatFee formats the fee in c.Detail[name], which is a decimal in major units, such as "0.60".
@@ -691,5 +680,5 @@ func formatFee(c Case, name string) string {
 	if err != nil || c.fact(name) == "" {
 		return ""
 	}
-	return fee.Display(either(c.fact("currency"), c.Currency))
+	return fee.Display(cmp.Or(c.fact("currency"), c.Currency))
 }

@@ -23,7 +23,7 @@ var now = time.Date(2026, 12, 20, 4, 5, 6, 0, time.UTC)
 func TestCases(t *testing.T) {
 	t.Parallel()
 	var kinds []string
-	require.NoError(t, pgtest.New(t).Conn(t).QueryRow(t.Context(), "SELECT payments.case_kinds()").Scan(&kinds))
+	require.NoError(t, pgtest.New(t).Conn(t).QueryRow(t.Context(), "SELECT payments.list_case_kinds(NULL)").Scan(&kinds))
 	require.ElementsMatch(t, kinds, casetext.Kinds())
 	full := map[string]any{
 		"provider": "stripe", "trade_no": "pi_1", "amount": -1250.0, "known": 1000.0, "refunded": 250.0, "currency": "CNY", "day": "2026-12-18",

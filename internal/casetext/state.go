@@ -41,6 +41,12 @@ type State struct {
 	AfterLoss bool `json:"after_loss,omitempty"`
 	// UnknownRemainder means that the provider has reported a refund without its amount.
 	UnknownRemainder bool `json:"unknown_remainder,omitempty"`
+	// Earlier has the order's resolved cases, if Follows is set. A reason may tell of a transfer without a record.
+	Earlier []struct {
+		Kind       string `json:"kind"`
+		ResolvedBy string `json:"resolved_by,omitempty"`
+		Reason     string `json:"reason,omitempty"`
+	} `json:"earlier,omitempty"`
 }
 
 // Follows says which part of a payment's account a case is about.

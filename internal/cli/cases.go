@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -66,74 +67,35 @@ CSV has no row limit.
 	return cmd
 }
 
-func newCasesResolve() *cobra.Command {
+// newCaseAction completes a command that changes one case.
+func newCaseAction(
+	cmd *cobra.Command, act func(*manualAction, *cobra.Command, *operator.Desk, operator.Case) error,
+) *cobra.Command {
 	var b manualAction
-	cmd := &cobra.Command{
-		Use:   "resolve CASE --reason WHY",
-		Short: "Mark a case as resolved",
-		Long: `Resolves the case with this ID, which ` + "`payonce cases list`" + ` prints. It moves no
-money: follow the case's advice first. Resolving the case of a debt or hold
-writes off its amount, which then counts as returned until "cases reopen".
-` + casesHelp + `
-
-Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, resolved
-before, or no such case.`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := parseCaseID(args[0])
-			if err != nil {
-				return err
-			}
-			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error { return b.resolveCase(cmd, desk, id) })
-		},
+	cmd.Args = cobra.ExactArgs(1)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return b.withCase(cmd, args[0], func(desk *operator.Desk, c operator.Case) error { return act(&b, cmd, desk, c) })
 	}
 	b.flags(cmd)
 	return cmd
 }
 
-// resolveCase asks for confirmation, resolves the case and prints the result.
-func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, id int64) error {
-	found, err := desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1})
-	if err != nil {
-		return err
+// withCase looks up the case that a command names, and calls the given function.
+func (b *manualAction) withCase(cmd *cobra.Command, text string, do func(*operator.Desk, operator.Case) error) error {
+	id, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || id < 1 {
+		return fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", terminal.Sanitize(text))
 	}
-	outcome := operator.CaseNotFound
-	for _, c := range found {
-		if c.ResolvedAt == nil {
-			effect := "it will no longer raise alerts"
-			if c.State != nil && c.State.Follows == casetext.Debt {
-				effect = "you write off " + amount(c.State.AtStake, c.Currency) + ", which then counts as returned"
-			} else if c.State != nil && c.State.Follows == casetext.Hold {
-				effect = "you write off whatever has not gone back, which then counts as returned to the buyer"
-			}
-			if adviceOn(c).UnknownRemainder {
-				delete(c.Detail, "amount")
-			}
-			err = b.confirm(cmd, fmt.Sprintf("Resolve case %d (%s of order %s, open since %s: %s): %s.",
-				id, c.Kind, terminal.Sanitize(c.OrderID), at(c.OpenedAt), facts(c.Detail), effect))
-			if err != nil {
-				return err
-			}
-		}
-		if outcome, err = desk.ResolveCase(cmd.Context(), id, b.operation.Actor, b.operation.Reason); err != nil {
+	return b.withDesk(cmd.Context(), func(desk *operator.Desk) error {
+		found, err := desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1})
+		if err != nil {
 			return err
+		} else if len(found) > 0 {
+			return do(desk, found[0])
 		}
-	}
-	why := map[operator.Resolved]string{
-		operator.CaseAlreadyResolved: "was resolved before; `payonce cases list --state resolved` shows by whom and why",
-		operator.CaseNotFound:        "does not exist; `payonce cases list` prints those that are open",
-	}[outcome]
-	if why != "" {
-		return printRejection(cmd, caseResult{ID: id, Outcome: outcome}, fmt.Sprintf("case %d %s", id, why))
-	}
-	if found, err = desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1}); err != nil {
-		return err
-	}
-	message := fmt.Sprintf("resolved case %d", id)
-	if c := found[0]; c.WrittenOff > 0 {
-		message += ", and wrote off " + amount(c.WrittenOff, c.Currency)
-	}
-	return printResult(cmd, caseResult{id, outcome, found[0].WrittenOff}, message)
+		why := fmt.Sprintf("case %d does not exist; `payonce cases list` prints those that are open", id)
+		return printRejection(cmd, caseResult{ID: id, Outcome: operator.CaseNotFound}, why)
+	})
 }
 
 // caseResult is the output of a command that changes a case.
@@ -143,17 +105,60 @@ type caseResult struct {
 	WrittenOff int64             `json:"written_off,omitempty"`
 }
 
-func parseCaseID(text string) (int64, error) {
-	id, err := strconv.ParseInt(text, 10, 64)
-	if err != nil || id < 1 {
-		return 0, fmt.Errorf("%s is not a case ID: `payonce cases list` prints them", terminal.Sanitize(text))
+func newCasesResolve() *cobra.Command {
+	return newCaseAction(&cobra.Command{
+		Use:   "resolve CASE --reason WHY",
+		Short: "Mark a case as resolved",
+		Long: `Resolves the case with this ID, which ` + "`payonce cases list`" + ` prints. It moves no
+money: follow the case's advice first. Resolving the case of a debt or hold
+writes off its amount, which then counts as returned until "cases reopen".
+` + casesHelp + `
+
+Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, resolved
+before, its amount has just changed, or no such case.`,
+	}, (*manualAction).resolveCase)
+}
+
+var resolveRejections = map[operator.Resolved]string{
+	operator.CaseAlreadyResolved: "was resolved before; `payonce cases list --state resolved` shows by whom and why",
+	operator.CaseChanged:         "has another amount now, so read it again",
+}
+
+func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, c operator.Case) error {
+	state := cmp.Or(c.State, &casetext.State{})
+	if c.ResolvedAt == nil {
+		effect := "it will no longer raise alerts"
+		switch state.Follows {
+		case casetext.Debt:
+			effect = "you write off " + amount(state.AtStake, c.Currency) + ", which then counts as returned"
+		case casetext.Hold:
+			effect = "you write off whatever has not gone back, which then counts as returned to the buyer"
+		}
+		if adviceOn(c).UnknownRemainder {
+			delete(c.Detail, "amount")
+		}
+		err := b.confirm(cmd, fmt.Sprintf("Resolve case %d (%s of order %s, open since %s: %s): %s.",
+			c.ID, c.Kind, terminal.Sanitize(c.OrderID), at(c.OpenedAt), facts(c.Detail), effect))
+		if err != nil {
+			return err
+		}
 	}
-	return id, nil
+	outcome, err := desk.WriteOff(cmd.Context(), c.ID, state.AtStake, b.operation.Actor, b.operation.Reason)
+	if err != nil {
+		return err
+	} else if outcome != operator.CaseResolved {
+		why := fmt.Sprintf("case %d %s", c.ID, resolveRejections[outcome])
+		return printRejection(cmd, caseResult{ID: c.ID, Outcome: outcome}, why)
+	}
+	message := fmt.Sprintf("resolved case %d", c.ID)
+	if state.AtStake > 0 {
+		message += ", and wrote off " + amount(state.AtStake, c.Currency)
+	}
+	return printResult(cmd, caseResult{c.ID, outcome, state.AtStake}, message)
 }
 
 func newCasesReopen() *cobra.Command {
-	var b manualAction
-	cmd := &cobra.Command{
+	return newCaseAction(&cobra.Command{
 		Use:   "reopen CASE --reason WHY",
 		Short: "Undo the write-off of a resolved case",
 		Long: `Undoes what resolving this case wrote off. The money is then owed or held again,
@@ -162,38 +167,24 @@ without a record. ` + casesHelp + `
 
 Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, or no such
 case with a write-off.`,
-		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := parseCaseID(args[0])
-			if err != nil {
-				return err
-			}
-			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error { return b.reopenCase(cmd, desk, id) })
-		},
-	}
-	b.flags(cmd)
-	return cmd
+	}, (*manualAction).reopenCase)
 }
 
-func (b *manualAction) reopenCase(cmd *cobra.Command, desk *operator.Desk, id int64) error {
-	found, err := desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1})
-	if err != nil {
-		return err
-	}
-	if len(found) > 0 && found[0].WrittenOff > 0 {
+func (b *manualAction) reopenCase(cmd *cobra.Command, desk *operator.Desk, c operator.Case) error {
+	if c.WrittenOff > 0 {
 		question := fmt.Sprintf("Undo the write-off of %s of order %s, so that it can be refunded.",
-			amount(found[0].WrittenOff, found[0].Currency), terminal.Sanitize(found[0].OrderID))
+			amount(c.WrittenOff, c.Currency), terminal.Sanitize(c.OrderID))
 		if err := b.confirm(cmd, question); err != nil {
 			return err
 		}
 	}
-	outcome, err := desk.ReopenCase(cmd.Context(), id, b.operation.Actor, b.operation.Reason)
+	outcome, err := desk.ReopenCase(cmd.Context(), c.ID, b.operation.Actor, b.operation.Reason)
 	if err != nil {
 		return err
 	}
-	result := caseResult{ID: id, Outcome: outcome}
+	result := caseResult{ID: c.ID, Outcome: outcome}
 	if outcome != operator.CaseReopened {
-		return printRejection(cmd, result, fmt.Sprintf("there is no case %d with a write-off", id))
+		return printRejection(cmd, result, fmt.Sprintf("case %d has no write-off", c.ID))
 	}
-	return printResult(cmd, result, fmt.Sprintf("undid the write-off of case %d", id))
+	return printResult(cmd, result, fmt.Sprintf("undid the write-off of case %d", c.ID))
 }

@@ -35,15 +35,13 @@ was changed: not confirmed, no such open case, or the account is rejected. After
 exit code 1, do not repay the buyer in another way. Running the command again is safe.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id, err := parseCaseID(args[0])
-			if err != nil {
-				return err
-			}
 			fields, err := readAccount(cmd, account)
 			if err != nil {
 				return err
 			}
-			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error { return b.deliver(cmd, desk, id, fields) })
+			return b.withCase(cmd, args[0], func(desk *operator.Desk, c operator.Case) error {
+				return b.deliver(cmd, desk, c, fields)
+			})
 		},
 	}
 	b.databaseFlags(cmd.Flags())
@@ -77,16 +75,14 @@ func readAccount(cmd *cobra.Command, path string) (map[string]string, error) {
 	return fields, nil
 }
 
-func (b *manualAction) deliver(cmd *cobra.Command, desk *operator.Desk, id int64, fields map[string]string) error {
-	found, err := desk.Cases(cmd.Context(), operator.CaseFilter{ID: id, Limit: 1})
-	if err != nil {
-		return err
+func (b *manualAction) deliver(
+	cmd *cobra.Command, desk *operator.Desk, c operator.Case, fields map[string]string,
+) error {
+	if c.Kind != "refund_undelivered" || c.ResolvedAt != nil {
+		return printRejection(cmd, c, fmt.Sprintf("case %d is not an open refund_undelivered case", c.ID))
 	}
-	if len(found) == 0 || found[0].Kind != "refund_undelivered" || found[0].ResolvedAt != nil {
-		return exitError{exitRefused, fmt.Errorf("nothing was changed: case %d is not an open refund_undelivered case", id)}
-	}
-	refundID, _ := found[0].Detail["refund_id"].(string)
-	order, err := desk.Order(cmd.Context(), found[0].Merchant, found[0].OrderID)
+	refundID, _ := c.Detail["refund_id"].(string)
+	order, err := desk.Order(cmd.Context(), c.Merchant, c.OrderID)
 	if err != nil {
 		return err
 	}

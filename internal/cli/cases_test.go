@@ -74,7 +74,7 @@ func TestCasesList(t *testing.T) {
 func TestCasesListTakesEveryKind(t *testing.T) {
 	t.Parallel()
 	db := pgtest.New(t)
-	kinds := strings.Fields(one(t, db.Conn(t), `SELECT pg_catalog.array_to_string(payments.case_kinds(), ' ')`))
+	kinds := strings.Fields(one(t, db.Conn(t), `SELECT pg_catalog.array_to_string(payments.list_case_kinds(NULL), ' ')`))
 	require.Greater(t, len(kinds), 8)
 	for _, kind := range kinds {
 		text, code := command(t, "", "cases", "list", "--kind", kind, "--database-url", db.URL)

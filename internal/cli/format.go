@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -86,7 +87,11 @@ func listChosenFormats(cmd *cobra.Command) (chosen []string) {
 	return slices.Compact(chosen)
 }
 
-func getFormat(cmd *cobra.Command) string { return cmd.Flag("format").Value.String() }
+// getFormat returns the chosen output format. A command without --format prints text.
+func getFormat(cmd *cobra.Command) string {
+	format, _ := cmd.Flags().GetString("format")
+	return cmp.Or(format, formatText)
+}
 
 // printRecords prints one JSON object or CSV row per record. For the text format, it calls the given function.
 func printRecords[T any](cmd *cobra.Command, records []T, text func(io.Writer) error) error {

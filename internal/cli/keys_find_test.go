@@ -124,16 +124,8 @@ func TestKeysFind(t *testing.T) {
 	require.Empty(t, g.find("find", "A-1"))
 	g.keys(exitRefused, "erase-note", "170", "refused", "--reason=asked", "--yes")
 
-	// Guard 16 has only operator_find.
-	run(t, g.conn, `ALTER FUNCTION guard.operator_search RENAME TO renamed`)
-	run(t, g.conn, one(t, g.conn,
-		`SELECT replace(pg_get_functiondef('guard.operator_find'::regproc), 'operator_search', 'renamed')`))
-	require.Equal(t, "failed:completed", g.find("find", failed))
-	require.Contains(t, g.keys(exitFailed, "list", "--state=released"), "too old")
-
-	run(t, g.conn, "DROP FUNCTION guard.operator_find; DROP FUNCTION guard.operator_describe") // as in older guards
-	require.Contains(t, g.keys(0, "list"), "failed")
-	require.Contains(t, g.keys(exitFailed, "find", "17"), "too old")
+	run(t, g.conn, "DROP FUNCTION guard.operator_search")
+	require.Contains(t, g.keys(exitFailed, "list"), "too old")
 }
 
 func TestKeysApply(t *testing.T) {

@@ -35,9 +35,7 @@ func (b *manualAction) bindAttempt(cmd *cobra.Command, story operator.KeyTimelin
 	switch {
 	case story.IsOfPayments() && b.attempt != "":
 		return errors.New("--attempt is for keys of a package or the proxy, and this one belongs to the payment API")
-	case key.Attempt == "" && b.attempt != "":
-		return operator.ErrGuardOld
-	case story.IsOfPayments() || key.Attempt == "":
+	case story.IsOfPayments():
 		return nil
 	}
 	if warning := warnOfNote(key, cmd.Name()); warning != "" {

@@ -53,6 +53,31 @@ Exit code: 0 shown, 1 failed, 2 there is no such order, or --merchant is needed.
 	return cmd
 }
 
+// orderAction is a command that changes the order that its first argument names.
+type orderAction struct {
+	manualAction
+
+	desk  *operator.Desk
+	order operator.Order
+}
+
+// complete gives cmd its flags, and has it look the order up before it calls act with the further arguments.
+func (a *orderAction) complete(cmd *cobra.Command, act func(*cobra.Command, []string) error) *cobra.Command {
+	var merchant string
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return a.withDesk(cmd.Context(), func(desk *operator.Desk) (err error) {
+			a.desk = desk
+			if a.order, err = findOrder(cmd.Context(), desk, merchant, args[0]); err != nil {
+				return err
+			}
+			return act(cmd, args[1:])
+		})
+	}
+	a.flags(cmd)
+	cmd.Flags().StringVar(&merchant, "merchant", "", "the order's merchant; needed only if several use this order ID")
+	return cmd
+}
+
 // findOrder returns the order that a command names.
 func findOrder(ctx context.Context, desk *operator.Desk, merchant, id string) (operator.Order, error) {
 	order, err := desk.Order(ctx, merchant, id)

@@ -23,7 +23,8 @@ var decisionResults = map[operator.OrderOutcome]string{
 }
 
 func newOrdersDeliver() *cobra.Command {
-	return newOrderDecision(&cobra.Command{
+	var a orderAction
+	return a.complete(&cobra.Command{
 		Use:   "deliver ORDER --reason WHY",
 		Short: "Withdraw an order's debt or end its hold, and deliver it",
 		Long: `Withdraws a refund that the order's own payment still owes, and ends its hold. If
@@ -33,12 +34,12 @@ schemas.
 
 Exit code: 0 deliverable, 1 failed, 2 nothing was changed: not confirmed, no
 such order, --merchant is needed, or something else prevents its delivery.`,
-	}, (*manualAction).deliverOrder)
+		Args: cobra.ExactArgs(1),
+	}, a.deliverOrder)
 }
 
-func (b *manualAction) deliverOrder(
-	cmd *cobra.Command, desk *operator.Desk, order operator.Order,
-) (operator.OrderOutcome, error) {
+func (a *orderAction) deliverOrder(cmd *cobra.Command, _ []string) error {
+	order := a.order
 	var seen operator.Hold // Without a hold, the call only reports why it changes nothing.
 	if order.Hold != nil {
 		seen = *order.Hold
@@ -49,18 +50,22 @@ func (b *manualAction) deliverOrder(
 				terminal.Sanitize(order.ID))
 		}
 		if seen.Owed > 0 {
-			question = fmt.Sprintf("Withdraw the refund of %s, and let the shop deliver order %s.",
-				amount(seen.Owed, order.Currency), terminal.Sanitize(order.ID))
+			question += " This withdraws the refund of " + amount(seen.Owed, order.Currency) + "."
 		}
-		if err := b.confirm(cmd, question); err != nil {
-			return "", err
+		if err := a.confirm(cmd, question); err != nil {
+			return err
 		}
 	}
-	return desk.DeliverOrder(cmd.Context(), order, seen, b.operation.Actor, b.operation.Reason)
+	outcome, err := a.desk.DeliverOrder(cmd.Context(), order, seen, a.operation.Actor, a.operation.Reason)
+	if err != nil {
+		return err
+	}
+	return a.printDecision(cmd, outcome)
 }
 
 func newOrdersRefuse() *cobra.Command {
-	return newOrderDecision(&cobra.Command{
+	var a orderAction
+	return a.complete(&cobra.Command{
 		Use:   "refuse ORDER --reason WHY",
 		Short: "Refuse an order for good, and refund its payment",
 		Long: `Records that the order will not be delivered, as POST /v1/orders/{id}/refuse
@@ -70,50 +75,30 @@ so check that first. Connect as the owner of the schemas.
 
 Exit code: 0 refused, 1 failed, 2 nothing was changed: not confirmed, no such
 order, or --merchant is needed.`,
-	}, (*manualAction).refuseOrder)
+		Args: cobra.ExactArgs(1),
+	}, a.refuseOrder)
 }
 
-func (b *manualAction) refuseOrder(
-	cmd *cobra.Command, desk *operator.Desk, order operator.Order,
-) (operator.OrderOutcome, error) {
+func (a *orderAction) refuseOrder(cmd *cobra.Command, _ []string) error {
+	order := a.order
 	question := fmt.Sprintf("Refuse order %s of %s, so that it is refunded or gets a case: this cannot be undone.",
 		terminal.Sanitize(order.ID), amount(order.Amount, order.Currency))
-	if err := b.confirm(cmd, question); err != nil {
-		return "", err
+	if err := a.confirm(cmd, question); err != nil {
+		return err
 	}
-	return desk.RefuseOrder(cmd.Context(), order, b.operation.Actor, b.operation.Reason)
+	outcome, err := a.desk.RefuseOrder(cmd.Context(), order, a.operation.Actor, a.operation.Reason)
+	if err != nil {
+		return err
+	}
+	return a.printDecision(cmd, outcome)
 }
 
-// newOrderDecision completes a command that decides about one order, and prints what happens to it next.
-func newOrderDecision(
-	cmd *cobra.Command,
-	decide func(*manualAction, *cobra.Command, *operator.Desk, operator.Order) (operator.OrderOutcome, error),
-) *cobra.Command {
-	var b manualAction
-	var merchant string
-	cmd.Args = cobra.ExactArgs(1)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return b.withDesk(cmd.Context(), func(desk *operator.Desk) error {
-			order, err := findOrder(cmd.Context(), desk, merchant, args[0])
-			if err != nil {
-				return err
-			}
-			outcome, err := decide(&b, cmd, desk, order)
-			if err != nil {
-				return err
-			}
-			if order, err = findOrder(cmd.Context(), desk, order.Merchant, order.ID); err != nil {
-				return err
-			}
-			return printDecision(cmd, order, outcome)
-		})
+// printDecision prints the result of a decision about the order, and what happens to it next.
+func (a *orderAction) printDecision(cmd *cobra.Command, outcome operator.OrderOutcome) error {
+	order, err := findOrder(cmd.Context(), a.desk, a.order.Merchant, a.order.ID)
+	if err != nil {
+		return err
 	}
-	b.flags(cmd)
-	cmd.Flags().StringVar(&merchant, "merchant", "", "the order's merchant; needed only if several use this order ID")
-	return cmd
-}
-
-func printDecision(cmd *cobra.Command, order operator.Order, outcome operator.OrderOutcome) error {
 	result := struct {
 		Merchant string                `json:"merchant"`
 		OrderID  string                `json:"order_id"`

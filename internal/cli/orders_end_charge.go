@@ -22,9 +22,8 @@ var endChargeRefusals = map[guard.Outcome]string{
 }
 
 func newOrdersEndCharge() *cobra.Command {
-	var b manualAction
-	var merchant string
-	cmd := &cobra.Command{
+	var a orderAction
+	cmd := a.complete(&cobra.Command{
 		Use:   "end-charge ORDER [CHARGE] --reason WHY",
 		Short: "End a charge that its provider no longer reports",
 		Long: `Records a charge as closed unpaid, without calling its provider. That resolves
@@ -37,41 +36,35 @@ Exit code: 0 ended, 1 failed, 2 nothing was changed: not confirmed, no such
 order or open charge, --merchant is needed, or the charge is not stuck or
 awaits its money.`,
 		Args: cobra.RangeArgs(1, 2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error {
-				order, err := findOrder(cmd.Context(), desk, merchant, args[0])
-				if err != nil {
-					return err
-				}
-				id, err := chooseCharge(order, args[1:])
-				if err != nil {
-					return err
-				}
-				name := fmt.Sprintf("charge %s of order %s", terminal.Sanitize(id), terminal.Sanitize(order.ID))
-				if err := b.confirm(cmd, "Record "+name+" as closed unpaid: this cannot be undone."); err != nil {
-					return err
-				}
-				outcome, err := desk.EndCharge(cmd.Context(), order, id, b.operation)
-				if err != nil {
-					return err
-				}
-				result := struct {
-					Merchant string        `json:"merchant"`
-					OrderID  string        `json:"order_id"`
-					ChargeID string        `json:"charge_id"`
-					Outcome  guard.Outcome `json:"outcome"`
-				}{order.Merchant, order.ID, id, outcome}
-				if outcome != operator.ChargeEnded {
-					return printRejection(cmd, result, name+" "+endChargeRefusals[outcome])
-				}
-				return printResult(cmd, result, "ended "+name)
-			})
-		},
-	}
-	b.flags(cmd)
-	cmd.Flags().BoolVar(&b.operation.Force, "force", false, "end the charge even if it has no charge_stuck case")
-	cmd.Flags().StringVar(&merchant, "merchant", "", "the order's merchant; needed only if several use this order ID")
+	}, a.endCharge)
+	cmd.Flags().BoolVar(&a.operation.Force, "force", false, "end the charge even if it has no charge_stuck case")
 	return cmd
+}
+
+func (a *orderAction) endCharge(cmd *cobra.Command, named []string) error {
+	order := a.order
+	id, err := chooseCharge(order, named)
+	if err != nil {
+		return err
+	}
+	name := fmt.Sprintf("charge %s of order %s", terminal.Sanitize(id), terminal.Sanitize(order.ID))
+	if err := a.confirm(cmd, "Record "+name+" as closed unpaid: this cannot be undone."); err != nil {
+		return err
+	}
+	outcome, err := a.desk.EndCharge(cmd.Context(), order, id, a.operation)
+	if err != nil {
+		return err
+	}
+	result := struct {
+		Merchant string        `json:"merchant"`
+		OrderID  string        `json:"order_id"`
+		ChargeID string        `json:"charge_id"`
+		Outcome  guard.Outcome `json:"outcome"`
+	}{order.Merchant, order.ID, id, outcome}
+	if outcome != operator.ChargeEnded {
+		return printRejection(cmd, result, name+" "+endChargeRefusals[outcome])
+	}
+	return printResult(cmd, result, "ended "+name)
 }
 
 // chooseCharge returns the ID of the charge to end. If the command line names none, it picks the order's only open

@@ -7,14 +7,12 @@ import (
 
 	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/guard"
-	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/payments"
 )
 
 func newOrdersErase() *cobra.Command {
-	var b manualAction
-	var merchant string
-	cmd := &cobra.Command{
+	var a orderAction
+	return a.complete(&cobra.Command{
 		Use:   "erase ORDER --reason WHY",
 		Short: "Erase an order's personal data",
 		Long: `Erases the metadata, subjects and payment links of an order, of its charges and
@@ -25,34 +23,28 @@ data in it. Connect as the owner of the schemas.
 Exit code: 0 erased, 1 failed, 2 nothing was changed: not confirmed, no such
 order, --merchant is needed, or a charge has no final status yet.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return b.withDesk(cmd.Context(), func(desk *operator.Desk) error {
-				order, err := findOrder(cmd.Context(), desk, merchant, args[0])
-				if err != nil {
-					return err
-				}
-				name := "order " + terminal.Sanitize(order.ID)
-				if err := b.confirm(cmd, fmt.Sprintf("Erase the personal data of %s of %s: this cannot be undone.",
-					name, terminal.Sanitize(order.Merchant))); err != nil {
-					return err
-				}
-				outcome, err := desk.Erase(cmd.Context(), order, b.operation.Actor, b.operation.Reason)
-				if err != nil {
-					return err
-				}
-				result := struct {
-					Merchant string        `json:"merchant"`
-					OrderID  string        `json:"order_id"`
-					Outcome  guard.Outcome `json:"outcome"`
-				}{order.Merchant, order.ID, outcome}
-				if outcome != payments.Erased {
-					return printRejection(cmd, result, name+" has a charge without a final status: cancel the order or wait, then try again")
-				}
-				return printResult(cmd, result, "erased the personal data of "+name)
-			})
-		},
+	}, a.erase)
+}
+
+func (a *orderAction) erase(cmd *cobra.Command, _ []string) error {
+	order := a.order
+	name := "order " + terminal.Sanitize(order.ID)
+	if err := a.confirm(cmd, fmt.Sprintf("Erase the personal data of %s of %s: this cannot be undone.",
+		name, terminal.Sanitize(order.Merchant))); err != nil {
+		return err
 	}
-	b.flags(cmd)
-	cmd.Flags().StringVar(&merchant, "merchant", "", "the order's merchant; needed only if several use this order ID")
-	return cmd
+	outcome, err := a.desk.Erase(cmd.Context(), order, a.operation.Actor, a.operation.Reason)
+	if err != nil {
+		return err
+	}
+	result := struct {
+		Merchant string        `json:"merchant"`
+		OrderID  string        `json:"order_id"`
+		Outcome  guard.Outcome `json:"outcome"`
+	}{order.Merchant, order.ID, outcome}
+	if outcome != payments.Erased {
+		return printRejection(cmd, result,
+			name+" has a charge without a final status: cancel the order or wait, then try again")
+	}
+	return printResult(cmd, result, "erased the personal data of "+name)
 }

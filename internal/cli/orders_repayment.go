@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -23,32 +22,30 @@ var repaymentRefusals = map[string]string{
 	"gone":            "the order has no repayment with that reference",
 }
 
-// repaymentCommand holds the flags that record-repayment and reverse-repayment share.
+// repaymentCommand is record-repayment or reverse-repayment.
 type repaymentCommand struct {
-	manualAction
+	orderAction
 
-	merchant, reference string
+	repayment operator.Repayment
+	again     bool
 }
 
-func (c *repaymentCommand) addFlags(cmd *cobra.Command) {
-	c.flags(cmd)
-	cmd.Flags().StringVar(&c.reference, "reference", "", "what identifies the repayment, such as the bank's number of the transfer")
-	cmd.Flags().StringVar(&c.merchant, "merchant", "", "the order's merchant; needed only if several use this order ID")
+// addReference adds --reference to cmd, and completes c.repayment before cmd runs.
+func (c *repaymentCommand) addReference(cmd *cobra.Command) *cobra.Command {
+	r := &c.repayment
+	cmd.Flags().StringVar(&r.Reference, "reference", "",
+		"what identifies the repayment, such as the bank's number of the transfer")
 	_ = cmd.MarkFlagRequired("reference")
-}
-
-// withOrder validates --reference, looks the order up, and calls the given function.
-func (c *repaymentCommand) withOrder(ctx context.Context, id string, do func(*operator.Desk, operator.Order, operator.Repayment) error) error {
-	if n := utf8.RuneCountInString(strings.TrimSpace(c.reference)); n < 1 || n > operator.MaxRepaymentReference {
-		return exitError{exitRefused, fmt.Errorf("--reference must have 1 to %d characters", operator.MaxRepaymentReference)}
-	}
-	return c.withDesk(ctx, func(desk *operator.Desk) error {
-		order, err := findOrder(ctx, desk, c.merchant, id)
-		if err != nil {
-			return err
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		r.Reference, r.Actor, r.Reason = strings.TrimSpace(r.Reference), c.operation.Actor, c.operation.Reason
+		if n := utf8.RuneCountInString(r.Reference); n < 1 || n > operator.MaxRepaymentReference {
+			return exitError{exitRefused,
+				fmt.Errorf("--reference must have 1 to %d characters", operator.MaxRepaymentReference)}
 		}
-		return do(desk, order, operator.Repayment{Reference: strings.TrimSpace(c.reference), Actor: c.operation.Actor, Reason: c.operation.Reason})
-	})
+		return run(cmd, args)
+	}
+	return cmd
 }
 
 func printRepayment(cmd *cobra.Command, order operator.Order, result operator.RepaymentResult, verb string) error {
@@ -69,10 +66,8 @@ func printRepayment(cmd *cobra.Command, order operator.Order, result operator.Re
 }
 
 func newOrdersRecordRepayment() *cobra.Command {
-	var again bool
-	var chargeID string
 	var c repaymentCommand
-	cmd := &cobra.Command{
+	cmd := c.complete(&cobra.Command{
 		Use:   "record-repayment ORDER AMOUNT --reference REFERENCE --reason WHY",
 		Short: "Record that the buyer was repaid outside the provider",
 		Long: `Records money that you have sent to the buyer yourself, such as by bank transfer.
@@ -93,39 +88,39 @@ the case refunded_twice.
 Exit code: 0 recorded now or before, 1 failed, 2 nothing was changed: not confirmed,
 no such paid order, --charge is needed, or the amount or reference is refused.`,
 		Args: cobra.ExactArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.withOrder(cmd.Context(), args[0], func(desk *operator.Desk, order operator.Order, repayment operator.Repayment) error {
-				amount, err := money.ParseDecimal(args[1], order.Currency)
-				if err != nil || amount.Amount < 1 {
-					return exitError{exitRefused, fmt.Errorf("AMOUNT must be a decimal above zero in %s, not %q", order.Currency, args[1])}
-				}
-				if repayment.Amount = amount.Amount; again {
-					repayment.Reversals = new(order.CountReversals(repayment.Reference))
-				}
-				repayment.ChargeID = chargeID
-				checked, err := desk.CheckRepayment(cmd.Context(), order, repayment)
-				if err != nil {
-					return err
-				} else if !checked.IsRecorded() {
-					return printRepayment(cmd, order, checked, "recorded")
-				}
-				repayment.ChargeID = checked.ChargeID
-				question := describeRepayment(cmd, order, repayment, checked.Pending)
-				if err := c.confirm(cmd, question); err != nil {
-					return err
-				}
-				result, err := desk.RecordRepayment(cmd.Context(), order, repayment)
-				if err != nil {
-					return err
-				}
-				return printRepayment(cmd, order, result, "recorded")
-			})
-		},
+	}, c.record)
+	cmd.Flags().StringVar(&c.repayment.ChargeID, "charge", "",
+		"the payment that was repaid; needed only if several are owed")
+	cmd.Flags().BoolVar(&c.again, "again", false, "record it although the same reference and amount were reversed")
+	return c.addReference(cmd)
+}
+
+func (c *repaymentCommand) record(cmd *cobra.Command, args []string) error {
+	order, repayment := c.order, c.repayment
+	amount, err := money.ParseDecimal(args[0], order.Currency)
+	if err != nil || amount.Amount < 1 {
+		return exitError{exitRefused,
+			fmt.Errorf("AMOUNT must be a decimal above zero in %s, not %q", order.Currency, args[0])}
 	}
-	cmd.Flags().StringVar(&chargeID, "charge", "", "the payment that was repaid; needed only if several are owed")
-	cmd.Flags().BoolVar(&again, "again", false, "record it although the same reference and amount were reversed")
-	c.addFlags(cmd)
-	return cmd
+	if repayment.Amount = amount.Amount; c.again {
+		repayment.Reversals = new(order.CountReversals(repayment.Reference))
+	}
+	checked, err := c.desk.CheckRepayment(cmd.Context(), order, repayment)
+	if err != nil {
+		return err
+	} else if !checked.IsRecorded() {
+		return printRepayment(cmd, order, checked, "recorded")
+	}
+	repayment.ChargeID = checked.ChargeID
+	question := describeRepayment(cmd, order, repayment, checked.Pending)
+	if err := c.confirm(cmd, question); err != nil {
+		return err
+	}
+	result, err := c.desk.RecordRepayment(cmd.Context(), order, repayment)
+	if err != nil {
+		return err
+	}
+	return printRepayment(cmd, order, result, "recorded")
 }
 
 // describeRepayment returns what the operator must confirm, and warns if the buyer may have that money already.
@@ -151,7 +146,7 @@ func describeRepayment(cmd *cobra.Command, order operator.Order, repayment opera
 
 func newOrdersReverseRepayment() *cobra.Command {
 	var c repaymentCommand
-	cmd := &cobra.Command{
+	return c.addReference(c.complete(&cobra.Command{
 		Use:   "reverse-repayment ORDER --reference REFERENCE --reason WHY",
 		Short: "Reverse a recorded repayment that came back or was a mistake",
 		Long: `Fails a repayment of record-repayment, because the transfer came back or the record
@@ -162,21 +157,19 @@ Connect as the owner of the schemas.
 Exit code: 0 reversed now or before, 1 failed, 2 nothing was changed: not confirmed,
 or no such order or repayment.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return c.withOrder(cmd.Context(), args[0], func(desk *operator.Desk, order operator.Order, repayment operator.Repayment) error {
-				question := fmt.Sprintf("Reverse repayment %s of order %s.",
-					terminal.Sanitize(repayment.Reference), terminal.Sanitize(order.ID))
-				if err := c.confirm(cmd, question); err != nil {
-					return err
-				}
-				result, err := desk.ReverseRepayment(cmd.Context(), order, repayment)
-				if err != nil {
-					return err
-				}
-				return printRepayment(cmd, order, result, "reversed")
-			})
-		},
+	}, c.reverse))
+}
+
+func (c *repaymentCommand) reverse(cmd *cobra.Command, _ []string) error {
+	order, repayment := c.order, c.repayment
+	question := fmt.Sprintf("Reverse repayment %s of order %s.",
+		terminal.Sanitize(repayment.Reference), terminal.Sanitize(order.ID))
+	if err := c.confirm(cmd, question); err != nil {
+		return err
 	}
-	c.addFlags(cmd)
-	return cmd
+	result, err := c.desk.ReverseRepayment(cmd.Context(), order, repayment)
+	if err != nil {
+		return err
+	}
+	return printRepayment(cmd, order, result, "reversed")
 }

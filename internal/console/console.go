@@ -84,7 +84,7 @@ func New(ctx context.Context, options Options) (*Console, error) {
 		return nil, err
 	}
 	desk, err := operator.New(ctx, options.Pool, options.Respond)
-	if err == nil && options.KeysOnly { // fail now if the guard is too old, or the role is not its owner
+	if err == nil && options.KeysOnly { // fail now if the role is not the guard's owner
 		_, err = desk.Keys(ctx, operator.Filter{State: operator.Dropped, Limit: 1})
 	}
 	if err != nil {

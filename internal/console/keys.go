@@ -107,8 +107,6 @@ func (c *Console) findKeys(v *visit) error {
 		body.Problem = v.text("keys_invalid")
 	case errors.Is(err, errTooManyKeys), errors.Is(v.r.Context().Err(), context.DeadlineExceeded):
 		body.Problem = v.text("keys_narrow")
-	case errors.Is(err, operator.ErrGuardOld):
-		body.Problem = v.text("keys_guard_old")
 	default:
 		return err
 	}

@@ -104,7 +104,6 @@ var keyTexts = map[string]i18n.Text{
 	"keys_by":             {"by %s: %s", "%s：%s"},
 	"keys_no_doubt":       {"No key is in doubt.", "没有存疑的幂等键。"},
 	"keys_go_on":          {"Search older keys", "继续查找更早的幂等键"},
-	"keys_guard_old":      {"Upgrade the guard to use this filter.", "请升级守卫后再使用该筛选条件。"},
 	"keys_cut": {
 		"Older keys may match too. One search examines %s keys, and this one reached back to %s. " +
 			"Search on, or filter by the time of the payment.",

@@ -103,12 +103,11 @@ func checkPurgeRuns(ctx context.Context, p *target, schedule string, lastRun *ti
 const backlogSQL = `
 SELECT w.number, w.since, extract(epoch FROM pg_catalog.clock_timestamp() - w.since)::pg_catalog.float8
   FROM payments.backlog() AS b
- CROSS JOIN payments.count_late_refusals() AS r
- CROSS JOIN payments.count_late_extra_payments() AS e
+ CROSS JOIN payments.count_late_debts() AS d
  CROSS JOIN LATERAL (VALUES
        (1, b.due_charges, b.oldest_due_charge), (2, b.due_refunds, b.oldest_due_refund),
        (3, b.undelivered, b.oldest_effect), (4, b.open_cases, b.oldest_case),
-       (5, r.orders, r.oldest), (6, e.refunds, e.oldest)) AS w (place, number, since)
+       (5, d.refusals, d.oldest_refusal), (6, d.extras, d.oldest_extra)) AS w (place, number, since)
  ORDER BY w.place`
 
 func checkBacklog(ctx context.Context, p *target) ([]Finding, error) {

@@ -108,16 +108,23 @@ const (
 	CaseResolved        Resolved = "resolved"
 	CaseAlreadyResolved Resolved = "ended"
 	CaseNotFound        Resolved = "gone"
+	CaseChanged         Resolved = "changed"
 )
 
-// ResolveCase marks a case as resolved and moves no money. It writes off the amount of a debt or hold. It journals the
-// actor (1 to 255 characters) and the reason (1 to 1000).
+const resolveCaseSQL = `
+	SELECT payments.operator_resolve_case(p_case_id => $1::bigint, p_actor => $2::text, p_reason => $3::text,
+	       p_at_stake => $4::bigint)`
+
+// ResolveCase marks a case as resolved and moves no money. It writes off the amount of a debt or hold, whatever that is
+// by now. It journals the actor (1 to 255 characters) and the reason (1 to 1000).
 func (d *Desk) ResolveCase(ctx context.Context, id int64, actor, reason string) (Resolved, error) {
-	outcomes, err := d.ResolveCases(ctx, []int64{id}, actor, reason)
-	if err != nil {
-		return "", err
-	}
-	return outcomes[0], nil
+	return storeDecision[Resolved](ctx, d, "resolve the case", resolveCaseSQL, id, actor, reason, nil)
+}
+
+// WriteOff is ResolveCase for an operator who saw the amount State.AtStake. If that differs now, the result is
+// CaseChanged.
+func (d *Desk) WriteOff(ctx context.Context, id, seen int64, actor, reason string) (Resolved, error) {
+	return storeDecision[Resolved](ctx, d, "resolve the case", resolveCaseSQL, id, actor, reason, seen)
 }
 
 // ResolveCases resolves each case in turn, as ResolveCase does. If one fails, it returns the error together with the
@@ -125,10 +132,7 @@ func (d *Desk) ResolveCase(ctx context.Context, id int64, actor, reason string) 
 func (d *Desk) ResolveCases(ctx context.Context, ids []int64, actor, reason string) (outcomes []Resolved, err error) {
 	for _, id := range ids {
 		var resolved Resolved
-		err := d.db.QueryRow(ctx, `
-			SELECT payments.operator_resolve_case(p_case_id => $1::bigint, p_actor => $2::text, p_reason => $3::text)`,
-			id, actor, reason).Scan(&resolved)
-		if err != nil {
+		if err := d.db.QueryRow(ctx, resolveCaseSQL, id, actor, reason, nil).Scan(&resolved); err != nil {
 			return outcomes, wrapError(fmt.Sprintf("resolve case %d", id), err)
 		}
 		outcomes = append(outcomes, resolved)
@@ -140,12 +144,10 @@ func (d *Desk) ResolveCases(ctx context.Context, ids []int64, actor, reason stri
 const CaseReopened Resolved = "reopened"
 
 // ReopenCase undoes the write-off of a resolved case. The money is then owed or held again, under a new case.
-func (d *Desk) ReopenCase(ctx context.Context, id int64, actor, reason string) (outcome Resolved, err error) {
-	const sql = `SELECT payments.operator_reopen_case(p_case_id => $1::bigint, p_actor => $2::text, p_reason => $3::text)`
-	if err = d.db.QueryRow(ctx, sql, id, actor, reason).Scan(&outcome); err == nil {
-		err = d.awaitWitness(ctx)
-	}
-	return outcome, wrapError(fmt.Sprintf("reopen case %d", id), err)
+func (d *Desk) ReopenCase(ctx context.Context, id int64, actor, reason string) (Resolved, error) {
+	return storeDecision[Resolved](ctx, d, "reopen the case", `
+		SELECT payments.operator_reopen_case(p_case_id => $1::bigint, p_actor => $2::text, p_reason => $3::text)`,
+		id, actor, reason)
 }
 
 // NoteRefund journals who requested a refund in the console, and why. Call it before making the refund. It is

@@ -10,7 +10,7 @@ type Hold struct {
 	CaseID int64 `json:"case_id"`
 	// Amount is what is left of the payment, if Order.KnowsRemainder. Otherwise it is an upper limit.
 	Amount int64 `json:"amount"`
-	// Owed is the debt that delivering withdraws.
+	// Owed is the promise that delivering withdraws. Under a hold, the buyer may have some of it already.
 	Owed int64 `json:"owed"`
 }
 
@@ -27,7 +27,7 @@ const (
 // DeliverOrder withdraws the debt of an order's own payment and ends its hold, so that its shop is told to deliver.
 // seen is Order.Hold as the operator saw it.
 func (d *Desk) DeliverOrder(ctx context.Context, order Order, seen Hold, actor, reason string) (OrderOutcome, error) {
-	return d.decide(ctx, "deliver", `
+	return storeDecision[OrderOutcome](ctx, d, "deliver the order", `
 		SELECT payments.operator_deliver_order(p_merchant => $1::text, p_order_id => $2::text, p_actor => $3::text,
 		       p_reason => $4::text, p_case_id => $5::bigint, p_amount => $6::bigint, p_owed => $7::bigint)`,
 		order.Merchant, order.ID, actor, reason, seen.CaseID, seen.Amount, seen.Owed)
@@ -35,19 +35,10 @@ func (d *Desk) DeliverOrder(ctx context.Context, order Order, seen Hold, actor, 
 
 // RefuseOrder records for good that an order will not be delivered. The reconciler then refunds its payment.
 func (d *Desk) RefuseOrder(ctx context.Context, order Order, actor, reason string) (OrderOutcome, error) {
-	return d.decide(ctx, "refuse", `
+	return storeDecision[OrderOutcome](ctx, d, "refuse the order", `
 		SELECT payments.operator_refuse_order(p_merchant => $1::text, p_order_id => $2::text, p_actor => $3::text,
 		       p_reason => $4::text)`,
 		order.Merchant, order.ID, actor, reason)
-}
-
-func (d *Desk) decide(ctx context.Context, verb, sql string, args ...any) (OrderOutcome, error) {
-	var outcome OrderOutcome
-	err := d.db.QueryRow(ctx, sql, args...).Scan(&outcome)
-	if err == nil {
-		err = d.awaitWitness(ctx)
-	}
-	return outcome, wrapError(verb+" the order", err)
 }
 
 // addDeliveries says for each order of a page whether it is deliverable.

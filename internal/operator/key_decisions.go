@@ -26,9 +26,6 @@ const (
 // Preview says what Decide would do now with a key of a package or the proxy, and changes nothing. The key is nil if it
 // is gone.
 func (d *Desk) Preview(ctx context.Context, decision Decision) (guard.Outcome, *Key, error) {
-	if !d.traces {
-		return "", nil, ErrGuardOld
-	}
 	story, err := d.readKey(ctx, decision.Scope, decision.Key)
 	if err != nil {
 		return "", nil, err
@@ -80,7 +77,7 @@ func (d *Desk) Decide(ctx context.Context, decision Decision) (Ended, error) {
 		return d.Release(ctx, decision.Operation)
 	case story.Work == Payment && decision.Action == "resolve":
 		return d.resolve(ctx, decision)
-	case decision.Fence == 0 && d.traces: // the attempt that was checked
+	case decision.Fence == 0: // the attempt that was checked
 		decision.Fence = story.Key.Fence
 	}
 	outcome, err := d.endKey(ctx, decision.Operation, response)
@@ -135,9 +132,6 @@ func forgetAttempt(ctx context.Context, tx guard.DB, o guard.Operation) (guard.O
 
 // EraseNote deletes a key's note, which ends its reconciling. It reports whether there was one.
 func (d *Desk) EraseNote(ctx context.Context, o guard.Operation) (erased bool, err error) {
-	if !d.traces {
-		return false, ErrGuardOld
-	}
 	const eraseSQL = `SELECT guard.operator_erase_note($1::text, $2::text, $3::text, $4::text)`
 	err = d.db.QueryRow(ctx, eraseSQL, o.Scope, o.Key, o.Actor, o.Reason).Scan(&erased)
 	return erased, wrapError("erase the note", err)

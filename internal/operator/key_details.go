@@ -52,7 +52,7 @@ func (d *Desk) IsOverdue(ctx context.Context, scope, key string) (bool, error) {
 
 // listEarlier returns the records of a key's requests that were released, forgotten or dropped, newest first.
 func (d *Desk) listEarlier(ctx context.Context, scope, key string) (earlier []Key, err error) {
-	if !d.searches || scope == "" || key == "" {
+	if scope == "" || key == "" {
 		return nil, nil
 	}
 	for _, state := range []string{Released, Dropped} {

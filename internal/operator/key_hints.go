@@ -26,11 +26,6 @@ func (d *Desk) ExplainNoMatch(ctx context.Context, l i18n.Language, f Filter) (s
 			"A key in this state has no stored response, so no status can match.",
 			"处于该状态的幂等键没有存储的响应，因此任何状态码都无法匹配。",
 		}), nil
-	case !d.searches && (IsReference(f.Text) || strings.Contains(f.Route, "{")):
-		return l.Sprintf(i18n.Text{
-			"The installed guard is too old to search for a reference, or for a route with {name}. Upgrade it.",
-			"已安装的守卫版本过旧，无法按参考号或含 {name} 的路由查找，请升级。",
-		}), nil
 	case IsReference(f.Text):
 		return l.Sprintf(i18n.Text{
 			"A reference depends on its step. This search tried: %s. If your application uses another step, give it.",

@@ -114,9 +114,6 @@ func (d *Desk) findHorizon(ctx context.Context, f Filter, maxSearched int) (hori
 			}
 		}
 		for _, set := range sets {
-			if set == releasedKeys && !d.searches {
-				continue
-			}
 			err := tx.QueryRow(ctx, `SELECT `+set.claimedAt+` FROM `+set.rows+` AND `+set.claimedAt+` > $1::timestamptz
 				AND `+set.claimedAt+` < coalesce($2::timestamptz, 'infinity') ORDER BY 1 DESC OFFSET $3::int LIMIT 1`,
 				horizon, orNull(f.Until), maxSearched).Scan(&horizon)

@@ -3,7 +3,6 @@ package operator
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -13,10 +12,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 )
-
-// ErrGuardOld reports an operation that the installed guard does not have yet.
-var ErrGuardOld = errors.New("the guard is missing from schema guard, or too old for this: " +
-	"run your package's installer or `payonce sql | psql`, or `payonce migrate` for the payment API")
 
 // Filter.State accepts these besides the states of a key. guard.operator_search defines them.
 const (
@@ -36,7 +31,7 @@ func IsReference(text string) bool { return referencePattern.MatchString(cleanPa
 // quietPeriod is how long a call may still arrive at a provider, or be missing from its look-up.
 const quietPeriod = time.Hour
 
-// Trace connects a key with its order and its calls to providers. Guards before version 16 provide none.
+// Trace connects a key with its order and its calls to providers.
 type Trace struct {
 	// Attempt is the fencing token with a letter before it, which keeps spreadsheets from rounding it.
 	Attempt       string          `json:"attempt,omitempty" db:"-"`
@@ -67,10 +62,8 @@ func (d *Desk) listColumns() string {
 func (d *Desk) queryKeys(ctx context.Context, query string, args ...any) ([]Key, error) {
 	rows, _ := d.pool.Query(ctx, query, args...)
 	keys, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Key])
-	if d.traces {
-		for i, key := range keys {
-			keys[i].Attempt = formatAttempt(key)
-		}
+	for i, key := range keys {
+		keys[i].Attempt = formatAttempt(key)
 	}
 	return keys, err
 }
@@ -88,34 +81,27 @@ func (k Key) IsRecent() bool { return k.CreatedAt.Add(k.Age).Before(k.QuietAt())
 
 // selectKeys returns a query for the keys that an SQL function returns, with their traces.
 func (d *Desk) selectKeys(call string) string {
-	if !d.traces {
-		return `SELECT ` + keyColumns + `, '', NULL::jsonb, '', NULL::timestamptz, '', '' FROM ` + call + ` AS k`
-	}
 	return `SELECT ` + d.listColumns() + `, '', '' FROM ` + call + ` AS k, guard.operator_describe(k.scope, k.key)`
 }
 
-// needsSearch reports whether a filter is beyond guard.operator_list, which is faster and exists in every guard.
+// needsSearch reports whether a filter is beyond guard.operator_list, which is faster.
 func (f Filter) needsSearch() bool {
 	return f.Text+f.Route+f.Status != "" || !f.From.IsZero() || !f.Until.IsZero() ||
 		!slices.Contains([]string{"", "held", "in_doubt", "completed", "expired"}, f.State)
 }
 
+const searchCall = `guard.operator_search(p_text => $1::text, p_state => $2::text, p_scope => nullif($3::text, ''),
+	p_prefix => nullif($4::text, ''), p_route => nullif($5::text, ''), p_status => nullif($6::text, ''),
+	p_from => $7::timestamptz,
+	p_until => least($8::timestamptz, pg_catalog.clock_timestamp() - nullif($9::interval, '0')),
+	p_limit => $10::int, p_steps => $11::text[])`
+
 // callSearch returns the FROM and WHERE clauses of a search, and their arguments.
 func (d *Desk) callSearch(f Filter) (string, []any) {
-	const filters = `p_text => $1::text, p_state => $2::text, p_scope => nullif($3::text, ''),
-		p_prefix => nullif($4::text, ''), p_route => nullif($5::text, ''), p_status => nullif($6::text, ''),
-		p_from => $7::timestamptz,
-		p_until => least($8::timestamptz, pg_catalog.clock_timestamp() - nullif($9::interval, '0')),
-		p_limit => $10::int`
-	args := []any{
+	return ` FROM ` + searchCall + ` AS k` + d.omitDecided(f), []any{
 		f.Text, f.State, f.Scope, f.Prefix, f.Route, f.Status, orNull(f.From), orNull(f.Until), f.OlderThan, f.Limit,
+		f.listSteps(),
 	}
-	if !d.searches {
-		return ` FROM guard.operator_find(` + filters + `) AS k, (VALUES ('', '')) AS v (actor, reason)` +
-			d.omitDecided(f), args
-	}
-	return ` FROM guard.operator_search(` + filters + `, p_steps => $11::text[]) AS k` + d.omitDecided(f),
-		append(args, f.listSteps())
 }
 
 func orNull(t time.Time) *time.Time {
@@ -159,9 +145,6 @@ func (d *Desk) querySearch(ctx context.Context, f Filter) ([]Key, error) {
 // searchKeys also returns the filter that found the keys. Its From is later if the search reached maxSearched, for
 // which zero means no limit.
 func (d *Desk) searchKeys(ctx context.Context, f Filter, maxSearched int) (keys []Key, used Filter, err error) {
-	if !d.traces || !d.searches && f.State == Released {
-		return nil, f, ErrGuardOld
-	}
 	cleaned := cleanPasted(f.Text)
 	// Each of these names one request. The search hashes every row that it reads, so try the keys in doubt first.
 	if f.State == "" && (uuid.Validate(cleaned) == nil || IsReference(cleaned)) {
@@ -201,9 +184,6 @@ func (d *Desk) omitDecided(f Filter) string {
 func (d *Desk) AddReferences(ctx context.Context, keys []Key, step string) error {
 	if step == "" || len(keys) == 0 {
 		return nil
-	}
-	if !d.traces {
-		return ErrGuardOld
 	}
 	downstream := make([]string, len(keys))
 	for i, key := range keys {

@@ -26,7 +26,7 @@ func (d *Desk) listRespellings(ctx context.Context, typed string) ([]string, err
 // listNotedSpellings returns some values of notes that differ from a text only in letter case. It examines at most
 // MaxSearched notes of keys, and as many released keys.
 func (d *Desk) listNotedSpellings(ctx context.Context, text string) (spellings []string, err error) {
-	if !d.searches || strings.ToLower(text) == strings.ToUpper(text) || IsReference(text) || uuid.Validate(text) == nil {
+	if strings.ToLower(text) == strings.ToUpper(text) || IsReference(text) || uuid.Validate(text) == nil {
 		return nil, nil
 	}
 	for _, notes := range []string{

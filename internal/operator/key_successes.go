@@ -41,7 +41,7 @@ func guessRoute(request string) string {
 // omits the responses that operators stored, because they need not be what the application sends.
 func (d *Desk) ListSuccesses(ctx context.Context, request string) (successes []Success, err error) {
 	filter := Filter{Route: guessRoute(request), Status: "2xx", Limit: sampledSuccesses}
-	if !d.searches || filter.Route == "" || len(filter.Route) > maxRouteLength {
+	if filter.Route == "" || len(filter.Route) > maxRouteLength {
 		return nil, nil
 	}
 	keys, _, err := d.searchKeys(ctx, filter, searchedForSuccesses)

@@ -30,8 +30,6 @@ type Desk struct {
 	pool     *pgxpool.Pool
 	db       postgres.SanitizingDB // wraps pool for statements that store operator input
 	payments bool
-	traces   bool // the guard is new enough to provide a Trace
-	searches bool // it also has guard.operator_search
 	respond  payments.Respond
 }
 
@@ -39,17 +37,17 @@ type Desk struct {
 // stored response of a charge or refund that is resolved manually.
 func New(ctx context.Context, pool *pgxpool.Pool, respond payments.Respond) (*Desk, error) {
 	d := &Desk{pool: pool, db: postgres.SanitizingDB{DB: pool}, respond: respond}
+	var hasGuard bool
 	err := pool.QueryRow(ctx, `
-		SELECT count(*) FILTER (WHERE n.nspname = 'payments') > 0,
-		       count(*) FILTER (WHERE n.nspname = 'guard' AND p.proname = 'operator_find') > 0,
+		SELECT count(*) FILTER (WHERE n.nspname = 'payments' AND p.proname = 'operator_take') > 0,
 		       count(*) FILTER (WHERE n.nspname = 'guard' AND p.proname = 'operator_search') > 0
 		  FROM pg_catalog.pg_proc AS p JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace
-		 WHERE p.proname IN ('operator_take', 'operator_find', 'operator_search')`).
-		Scan(&d.payments, &d.traces, &d.searches)
-	if err != nil {
-		return nil, fmt.Errorf("look for schema payments: %w", err)
+		 WHERE p.proname IN ('operator_take', 'operator_search')`).Scan(&d.payments, &hasGuard)
+	if err == nil && !hasGuard {
+		return nil, errors.New("the guard is missing from schema guard, or too old: " +
+			"run your package's installer or `payonce sql | psql`, or `payonce migrate` for the payment API")
 	}
-	return d, nil
+	return d, wrapError("look for schema payments", err)
 }
 
 // IsOwner reports whether the pool's role may call the functions for operators.

@@ -47,38 +47,28 @@ type RepaymentResult struct {
 // IsRecorded reports whether the change is stored, either by this call or by an earlier one.
 func (r RepaymentResult) IsRecorded() bool { return r.Outcome == "recorded" || r.Outcome == "exists" }
 
+const recordRepaymentSQL = `
+	SELECT payments.operator_record_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
+	       p_amount => $4::bigint, p_actor => $5::text, p_reason => $6::text, p_reversals => $7::int,
+	       p_charge_id => nullif($8::text, ''), p_dry_run => $9::boolean)`
+
 // RecordRepayment stores a repayment as a successful refund of one of the order's payments. It moves no money.
 func (d *Desk) RecordRepayment(ctx context.Context, order Order, r Repayment) (RepaymentResult, error) {
-	return d.recordRepayment(ctx, order, r, false)
+	return storeDecision[RepaymentResult](ctx, d, "record the repayment", recordRepaymentSQL,
+		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, r.ChargeID, false)
 }
 
 // CheckRepayment returns the outcome that RecordRepayment would have now, and changes nothing.
-func (d *Desk) CheckRepayment(ctx context.Context, order Order, r Repayment) (RepaymentResult, error) {
-	return d.recordRepayment(ctx, order, r, true)
-}
-
-func (d *Desk) recordRepayment(ctx context.Context, order Order, r Repayment, isDryRun bool) (RepaymentResult, error) {
-	var result RepaymentResult
-	err := d.db.QueryRow(ctx, `
-		SELECT payments.operator_record_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
-		       p_amount => $4::bigint, p_actor => $5::text, p_reason => $6::text, p_reversals => $7::int,
-		       p_dry_run => $8::boolean, p_charge_id => nullif($9::text, ''))`,
-		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, isDryRun, r.ChargeID).
-		Scan(&result)
-	if err == nil && !isDryRun {
-		err = d.awaitWitness(ctx)
-	}
-	return result, wrapError("record the repayment", err)
+func (d *Desk) CheckRepayment(ctx context.Context, order Order, r Repayment) (result RepaymentResult, err error) {
+	err = d.db.QueryRow(ctx, recordRepaymentSQL,
+		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, r.ChargeID, true).Scan(&result)
+	return result, wrapError("check the repayment", err)
 }
 
 // ReverseRepayment records that a repayment did not reach the buyer. It does not use r.Amount.
-func (d *Desk) ReverseRepayment(ctx context.Context, order Order, r Repayment) (result RepaymentResult, err error) {
-	err = d.db.QueryRow(ctx, `
+func (d *Desk) ReverseRepayment(ctx context.Context, order Order, r Repayment) (RepaymentResult, error) {
+	return storeDecision[RepaymentResult](ctx, d, "reverse the repayment", `
 		SELECT payments.operator_reverse_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
 		       p_actor => $4::text, p_reason => $5::text, p_reversals => $6::int)`,
-		order.Merchant, order.ID, r.Reference, r.Actor, r.Reason, r.Reversals).Scan(&result)
-	if err == nil {
-		err = d.awaitWitness(ctx)
-	}
-	return result, wrapError("reverse the repayment", err)
+		order.Merchant, order.ID, r.Reference, r.Actor, r.Reason, r.Reversals)
 }

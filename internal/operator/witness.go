@@ -15,6 +15,14 @@ const (
 	witnessInterval = 100 * time.Millisecond
 )
 
+// storeDecision runs a query that stores an operator's decision, and returns its value after awaitWitness.
+func storeDecision[T any](ctx context.Context, d *Desk, what, sql string, args ...any) (result T, err error) {
+	if err = d.db.QueryRow(ctx, sql, args...).Scan(&result); err == nil {
+		err = d.awaitWitness(ctx)
+	}
+	return result, wrapError(what, err)
+}
+
 // awaitWitness makes sure that a database crash cannot silently lose the operator's latest commits. It is called after
 // changes that no provider knows of, such as recording a repayment. If such a change were lost silently, a case would
 // ask the operator to pay the same money again.

@@ -16,9 +16,9 @@ var BacklogMetrics = metrics.Reading{
        payments.statement_overdue()::double precision,
        extract(epoch FROM payments.dispute_check_age())::double precision,
        (r.since IS NOT NULL)::int::double precision, r.waiting::double precision,
-       (payments.count_late_refusals()).orders::double precision,
-       (payments.count_late_extra_payments()).refunds::double precision
-  FROM payments.backlog() AS b LEFT JOIN payments.recovery_status() AS r ON r.ended_at IS NULL`,
+       d.refusals::double precision, d.extras::double precision
+  FROM payments.backlog() AS b CROSS JOIN payments.count_late_debts() AS d
+  LEFT JOIN payments.recovery_status() AS r ON r.ended_at IS NULL`,
 	Gauges: []metrics.Gauge{
 		{Name: "reconciler_due", Help: dueHelp, Label: [2]string{"work", string(metrics.Charge)}},
 		{Name: "reconciler_due", Help: dueHelp, Label: [2]string{"work", string(metrics.Refund)}},

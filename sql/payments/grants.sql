@@ -22,7 +22,7 @@ BEGIN
                'get_recovery', 'recovery_status', 'track_recovery', 'needs_lookup', 'plan_lookup', 'plan_retry_lookup',
                'record_lookup',
                'explain_rejection', 'import_charge', 'has_other_merchant',
-               'refuse_order', 'list_due_refusals', 'claim_refusal', 'count_late_refusals', 'count_late_extra_payments',
+               'refuse_order', 'list_due_refusals', 'claim_refusal', 'count_late_debts',
                'check_in', 'claim_list', 'report_list', 'list_outstanding', 'is_payment_recorded', 'is_charge_lost',
                'claim_order_lookup', 'claim_reference_lookup', 'adopt_payment', 'find_charge_owner', 'find_reference_owner',
                'statement_begin', 'statement_store', 'statement_finish', 'statement_count_changes', 'statement_review', 'statement_list_due', 'statement_is_quiet',

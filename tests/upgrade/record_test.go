@@ -402,7 +402,7 @@ func (r *recorder) makeCases() {
 	r.applyWebhook("stripe", "refund_failed", "returned", `"number": null, "refund_number": "returned-1", "refund_amount": 1000, "code": "failed"`, false)
 	// Open the remaining kinds of case directly, because they would need lost commits or faulty statements.
 	r.exec(`SELECT payments.open_case('shop', k, 'paid-wechat', NULL, 'planted', '{"provider": "wechat", "amount": 1000, "currency": "CNY"}')
-		  FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN (SELECT kind FROM payments.cases)`)
+		  FROM unnest(payments.list_case_kinds(NULL)) AS k WHERE k NOT IN (SELECT kind FROM payments.cases)`)
 	r.exec(`SELECT payments.operator_resolve_case((SELECT max(case_id) FROM payments.cases WHERE kind = 'refund_failed'), 'ann', 'sent by bank transfer');
 		SELECT payments.record_delivery('shop', 'stocked', 'order_confirmation', '', 1, true, 'HTTP 204')`)
 	r.send(orderCall("new"), http.StatusOK) // Its case has changed its payment_status.

@@ -110,7 +110,8 @@ func Summarize(v i18n.Locale, order operator.Order) Line {
 	t := describer{v, order}
 	summary, _ := t.unpaid()
 	if paid, ok := t.movement(orEmpty(order.PaidChargeID)); ok {
-		back, underway := t.refunded(paid.ChargeID)
+		account := order.FindAccount(paid.ChargeID)
+		back, underway := account.Refunded, account.Underway+account.Stranded
 		text, facts := isPaid, t.facts(paid)
 		if back >= paid.Amount {
 			text = isReturned
@@ -225,20 +226,6 @@ func (t describer) providerOf(m operator.Movement) string {
 func (t describer) facts(m operator.Movement) i18n.Facts {
 	provider := t.providerOf(m)
 	return i18n.Facts{"amount": t.Money(m.Amount, m.Currency), "provider": casetext.ProviderName(t.Locale, provider), "day": t.Day(m.UpdatedAt)}
-}
-
-// refunded returns how much of a charge has been refunded, and how much is being refunded.
-func (t describer) refunded(chargeID string) (back, underway int64) {
-	for _, refund := range t.order.Refunds {
-		switch {
-		case refund.ChargeID != chargeID || refund.Status == "failed" || refund.Destination == "merchant":
-		case refund.Status == "succeeded":
-			back += refund.Amount
-		default:
-			underway += refund.Amount
-		}
-	}
-	return back, underway
 }
 
 // disputed returns the total amount of the order's open and lost disputes, and the summary text that describes them.

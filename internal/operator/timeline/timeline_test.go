@@ -38,10 +38,10 @@ func TestSummarize(t *testing.T) {
 	const paid = `{"status":"paid","amount":1234,"paid_charge_id":"c1","charges":[{"charge_id":"c1","provider":"alipay","status":"succeeded","amount":1234}]`
 	for want, order := range map[string]string{
 		"Paid ¥12.34 with Alipay on 20 December.":                           paid + `}`,
-		"Paid ¥12.34 with Alipay on 20 December; ¥2.00 of it was refunded.": paid + `,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":200},{"refund_id":"r2","charge_id":"c1","status":"failed","amount":200}]}`,
-		"Paid ¥12.34 with Alipay on 20 December, and refunded in full.":     paid + `,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"succeeded","amount":1234}]}`,
+		"Paid ¥12.34 with Alipay on 20 December; ¥2.00 of it was refunded.": paid + `,"payments":[{"charge_id":"c1","refunded":200}]}`,
+		"Paid ¥12.34 with Alipay on 20 December, and refunded in full.":     paid + `,"payments":[{"charge_id":"c1","refunded":1234}]}`,
 		"Paid ¥12.34 with Alipay on 20 December. A refund of ¥2.00 is not complete yet.": paid +
-			`,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"pending","amount":200}]}`,
+			`,"payments":[{"charge_id":"c1","underway":150,"stranded":50}]}`,
 		"Paid ¥12.34 with Alipay on 20 December. The buyer disputes it, and the bank took ¥12.34 back.": paid +
 			`,"disputes":[{"status":"pending","amount":1234},{"status":"failed","amount":900}]}`,
 		"Paid ¥12.34 with Alipay on 20 December. The buyer also paid ¥12.34 with WeChat Pay, which this order did not need.": strings.Replace(paid,

@@ -70,8 +70,9 @@ BEGIN
         v_account.hold := 'returned';
     END IF;
     v_unpaid := v_account.promised - v_account.returned - v_account.written_off;
+    v_account.unsent := v_unpaid - v_account.underway - v_account.stranded - v_account.contested;
     v_account.owed := CASE WHEN v_account.hold IS NOT NULL THEN 0::bigint
-        ELSE greatest(v_unpaid - v_account.underway + v_account.awaited - v_account.contested, 0) END;
+                           ELSE greatest(v_account.unsent + v_account.stranded + v_account.awaited, 0) END;
     -- A statement's refund has a case of its own, and a hold's write-off may stand for money that had gone back.
     v_account.excess := greatest(
         v_account.refunded + v_account.lost - v_account.paid
@@ -114,7 +115,7 @@ BEGIN
             THEN 'refund_failed' END;
     v_account.can_deliver := v_is_own AND p_order.refused_at IS NULL AND v_holding IS NULL AND v_account.contested = 0
         AND v_account.returned + v_account.underway + v_waiting < v_account.paid
-        AND (v_account.reason IS NOT NULL OR v_account.owed > v_account.stranded);
+        AND (v_account.reason IS NOT NULL OR v_account.unsent > 0);
     v_account.status := CASE
         WHEN v_account.reason IS NULL THEN 'paid'
         WHEN v_account.returned >= v_account.paid THEN 'refunded'

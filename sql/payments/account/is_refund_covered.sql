@@ -8,12 +8,9 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
-DECLARE
-    v_account payments.payment_account :=
-        payments.get_account(p_merchant => p_refund.merchant, p_charge_id => p_refund.of_id);
 BEGIN
-    RETURN v_account.promised - v_account.returned - v_account.written_off - v_account.underway - v_account.stranded
-        - v_account.contested >= CASE WHEN p_refund.status = 'failed' THEN p_refund.amount::bigint ELSE 0 END;
+    RETURN (payments.get_account(p_merchant => p_refund.merchant, p_charge_id => p_refund.of_id)).unsent
+        >= CASE WHEN p_refund.status = 'failed' THEN p_refund.amount::bigint ELSE 0 END;
 END;
 $function$;
 

@@ -12,7 +12,7 @@ BEGIN
     SELECT m.order_id, m.merchant, m.movement_id, m.provider, o.created_at, p_hold
       FROM payments.movements AS m
       JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
-     WHERE m.merchant = p_merchant AND m.movement_id = p_charge_id
+     WHERE m.merchant = p_merchant AND m.movement_id = p_charge_id AND (m.status = 'succeeded') IS TRUE
     ON CONFLICT (order_id, merchant, charge_id) DO UPDATE SET hold = coalesce(r.hold, excluded.hold);
 END;
 $function$;

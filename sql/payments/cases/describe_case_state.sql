@@ -57,6 +57,11 @@ BEGIN
             'charge_id', v_account.charge_id, 'failure_code', v_failed.failure_code,
             'later', coalesce(cardinality(v_later) * v_failed.amount, 0), 'later_refunds', v_later,
             'unknown_remainder', v_account.hold IN ('refunded_at_provider', 'unconfirmed') IS TRUE,
+            'earlier', (SELECT jsonb_agg(jsonb_build_object('kind', c.kind, 'resolved_by', c.resolved_by,
+                                                            'reason', c.reason) ORDER BY c.resolved_at, c.case_id)
+                          FROM payments.cases AS c
+                         WHERE c.merchant = p_merchant AND c.order_id = v_case.order_id
+                           AND (c.resolved_at IS NOT NULL) IS TRUE),
             'extra', CASE
                 WHEN v_account.charge_id = v_order.paid_charge_id
                     OR v_case.kind NOT IN ('second_payment', 'paid_after_close') THEN NULL

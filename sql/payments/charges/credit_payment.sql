@@ -15,7 +15,7 @@
 -- (apply_charge_effects) has replaced a missing time with the charge's creation time.
 --
 -- handle_excess_payment decides whether an excess is refunded automatically or opens a case. It refunds only if
--- p_auto_refund is true, which comes from `--second-payment refund` and is not the default, or if the order is refused.
+-- p_auto_refund is true, which comes from `--second-payment refund`, or if the order is refused.
 --
 -- Locks: the order's stock rows. The caller has locked the order and the charge.
 CREATE OR REPLACE FUNCTION payments.credit_payment(
@@ -64,27 +64,21 @@ BEGIN
                                                    p_auto_refund => v_refund, p_paid_at => v_paid_at);
         END IF;
         RETURN;
-    ELSIF v_order.refused_at IS NOT NULL THEN
-        -- Lost commits may hide that this payment once paid the order, and that an operator then repaid it.
-        v_refund := v_refund AND (payments.weigh_loss(p_charge => p_charge, p_refund => NULL)).in_flight_until IS NULL;
+    ELSIF v_order.refused_at IS NOT NULL OR (CASE WHEN v_order.cancelled_at IS NULL
+        THEN v_order.status = 'closed' AND p_auto_refund ELSE (v_paid_at <= v_order.cancelled_at) IS NOT TRUE END)
+    THEN
+        IF v_order.refused_at IS NOT NULL THEN
+            -- Lost commits may hide that this payment once paid the order, and that an operator then repaid it.
+            v_refund := v_refund
+                AND (payments.weigh_loss(p_charge => p_charge, p_refund => NULL)).in_flight_until IS NULL;
+        ELSIF v_order.cancelled_at IS NOT NULL THEN
+            v_refund := v_refund AND v_paid_at IS NOT NULL;
+        END IF;
         PERFORM payments.settle_order(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
-        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL,
-                                               p_refunded => p_evidence.refunded,
-                                               p_auto_refund => v_refund);
-        RETURN;
-    ELSIF v_order.cancelled_at IS NOT NULL AND (v_paid_at <= v_order.cancelled_at) IS NOT TRUE THEN
-        PERFORM payments.settle_order(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
-        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL,
-                                               p_refunded => p_evidence.refunded,
-                                               p_auto_refund => v_refund AND v_paid_at IS NOT NULL);
-        RETURN;
-    ELSIF v_order.cancelled_at IS NULL AND v_order.status = 'closed' AND p_auto_refund THEN
-        PERFORM payments.handle_excess_payment(p_charge => p_charge, p_paid_by => NULL,
-                                               p_refunded => p_evidence.refunded,
-                                               p_auto_refund => v_refund);
+        PERFORM payments.handle_excess_payment(
+            p_charge => p_charge, p_paid_by => NULL, p_refunded => p_evidence.refunded, p_auto_refund => v_refund);
         RETURN;
     END IF;
-
     UPDATE payments.orders AS o
        SET status = 'paid', paid_charge_id = p_charge.movement_id, open_charge_id = NULL, fast_path = false,
            due_at = NULL, updated_at = v_now, withheld = p_evidence.dispute_amount IS NOT NULL,

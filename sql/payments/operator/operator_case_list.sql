@@ -40,8 +40,9 @@ DECLARE
     v_rows     jsonb;
     v_next     jsonb;
 BEGIN
-    IF p_kind <> ALL (payments.case_kinds()) THEN
-        RAISE EXCEPTION 'p_kind must be %, or null for all', array_to_string(payments.case_kinds(), ', ') USING ERRCODE = 'IK014';
+    IF p_kind <> ALL (payments.list_case_kinds(p_trait => NULL)) THEN
+        RAISE EXCEPTION 'p_kind must be %, or null for all',
+            array_to_string(payments.list_case_kinds(p_trait => NULL), ', ') USING ERRCODE = 'IK014';
     END IF;
     IF p_state NOT IN ('open', 'resolved') THEN
         RAISE EXCEPTION 'p_state must be open or resolved, or null for both' USING ERRCODE = 'IK014';

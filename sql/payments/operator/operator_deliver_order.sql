@@ -1,5 +1,6 @@
--- Withdraws what an order's own payment still owes, and ends its hold, so that the shop is told to deliver. A write-off
--- that leaves nothing of the payment is undone too.
+-- Withdraws what an order's own payment still owes, and ends its hold, so that the shop is told to deliver. If
+-- write-offs leave nothing of the payment, the latest is undone. Earlier ones stay, because each may stand for a
+-- transfer.
 --
 -- The operator's page may be outdated. So p_case_id, p_amount and p_owed say which case, what rest of the payment and
 -- what debt it showed.
@@ -27,6 +28,7 @@ DECLARE
     v_order   payments.orders;
     v_account payments.payment_account;
     v_outcome text;
+    v_case_id bigint;
 BEGIN
     PERFORM payments.require_operator(p_actor => p_actor, p_reason => p_reason);
     PERFORM payments.require_local(p_merchant => p_merchant);
@@ -36,7 +38,7 @@ BEGIN
     v_outcome := CASE
         WHEN v_account.status = 'paid' AND NOT v_account.can_deliver THEN 'exists'
         WHEN v_account.can_deliver IS NOT TRUE THEN 'undeliverable'
-        WHEN (coalesce(v_account.case_id, 0), v_account.remainder, v_account.owed)
+        WHEN (coalesce(v_account.case_id, 0), v_account.remainder, greatest(v_account.unsent, 0))
              IS DISTINCT FROM (p_case_id, p_amount, p_owed) THEN 'changed'
         -- The database may have lost a refund of this payment.
         WHEN payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => '*')
@@ -49,12 +51,17 @@ BEGIN
     END IF;
 
     v_now := clock_timestamp();
-    IF v_account.remainder <= v_account.written_off THEN
-        v_account.written_off := 0::bigint;
-        UPDATE payments.cases AS c
-           SET written_off = NULL
-         WHERE c.merchant = p_merchant AND c.order_id = p_order_id AND c.charge_id = v_account.charge_id;
-    END IF;
+    FOR v_case_id IN
+        SELECT c.case_id FROM payments.cases AS c
+          JOIN payments.movements AS m ON m.merchant = c.merchant AND m.movement_id = c.charge_id
+         WHERE c.merchant = p_merchant AND c.order_id = p_order_id AND m.merchant = p_merchant
+           AND (c.written_off > 0 AND v_account.charge_id IN (m.movement_id, m.of_id)) IS TRUE
+         ORDER BY c.resolved_at DESC
+    LOOP
+        EXIT WHEN v_account.remainder > v_account.written_off;
+        UPDATE payments.cases AS c SET written_off = NULL WHERE c.merchant = p_merchant AND c.case_id = v_case_id;
+        v_account := payments.get_account(p_merchant => p_merchant, p_charge_id => v_account.charge_id);
+    END LOOP;
     UPDATE payments.cases AS c
        SET resolved_at = v_now, resolved_by = btrim(p_actor), reason = btrim(p_reason),
            detail = c.detail || '{"ended": "delivered"}'
@@ -72,7 +79,7 @@ BEGIN
     INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
     VALUES (p_merchant, p_order_id, v_account.charge_id, 'operator_deliver_order',
             jsonb_build_object('case_id', p_case_id, 'actor', btrim(p_actor), 'reason', btrim(p_reason),
-                               'withdrawn', v_account.owed), v_now);
+                               'withdrawn', p_owed), v_now);
     PERFORM payments.settle_payments(p_merchant => p_merchant, p_order_id => p_order_id);
     RETURN v_outcome;
 END;

@@ -52,7 +52,7 @@ BEGIN
         'refunding', coalesce(v_own.underway + v_own.stranded, 0), 'refund_due_at', v_next.due_at,
         'next_step', v_next.step, 'kept_by', v_next.kept_by,
         'hold', CASE WHEN v_own.can_deliver THEN jsonb_build_object(
-            'case_id', coalesce(v_own.case_id, 0), 'amount', v_own.remainder, 'owed', v_own.owed) END,
+            'case_id', coalesce(v_own.case_id, 0), 'amount', v_own.remainder, 'owed', greatest(v_own.unsent, 0)) END,
         'refundable', coalesce(v_own.refundable, 0), 'payments', v_payments, 'cases', v_cases, 'story', v_story);
 END;
 $function$;

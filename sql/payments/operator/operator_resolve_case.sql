@@ -1,9 +1,15 @@
 -- Resolves a case for an operator, and journals who did so and why. Resolving the case of a debt or hold writes off its
 -- amount. The operator may have returned that money without a record, so it counts as returned until
--- operator_reopen_case.
+-- operator_reopen_case. A payment that a statement has reversed is held and written off too, so that closing its case
+-- does not tell the shop to deliver.
 --
 -- Locks: the order, then the case.
-CREATE OR REPLACE FUNCTION payments.operator_resolve_case(p_case_id bigint, p_actor text, p_reason text)
+CREATE OR REPLACE FUNCTION payments.operator_resolve_case(
+    p_case_id  bigint,
+    p_actor    text,
+    p_reason   text,
+    p_at_stake bigint DEFAULT NULL
+)
 RETURNS text
 LANGUAGE plpgsql
 VOLATILE
@@ -21,16 +27,23 @@ BEGIN
     SELECT * INTO v_case FROM payments.cases AS c WHERE c.case_id = p_case_id;
     SELECT * INTO v_order
       FROM payments.orders AS o WHERE o.merchant = v_case.merchant AND o.order_id = v_case.order_id FOR NO KEY UPDATE;
+    SELECT * INTO v_case FROM payments.cases AS c WHERE c.merchant = v_case.merchant AND c.case_id = p_case_id;
     SELECT * INTO v_account FROM payments.list_payments(p_order => v_order) AS a WHERE a.case_id = p_case_id;
+    IF v_account.has_case AND v_account.at_stake <> p_at_stake THEN
+        RETURN 'changed';
+    ELSIF v_case.kind = 'payment_reversed' AND v_case.resolved_at IS NULL THEN
+        PERFORM payments.open_account(
+            p_merchant => v_case.merchant, p_charge_id => v_case.charge_id, p_hold => 'refunded_at_provider');
+        v_account := payments.get_account(p_merchant => v_case.merchant, p_charge_id => v_case.charge_id);
+    END IF;
     UPDATE payments.cases AS c
        SET resolved_at = v_now, resolved_by = btrim(p_actor), reason = btrim(p_reason),
            written_off = nullif(v_account.at_stake, 0)
      WHERE c.merchant = v_case.merchant AND c.case_id = p_case_id AND c.resolved_at IS NULL
     RETURNING c.* INTO v_case;
     IF NOT FOUND THEN
-        IF current_setting('synchronous_standby_names') <> '' THEN -- see guard.claim
-            PERFORM pg_logical_emit_message(true, 'payonce', '');
-        END IF;
+        -- Waits for the standby, as guard.claim does.
+        PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> '';
         RETURN CASE WHEN EXISTS (SELECT 1 FROM payments.cases AS c WHERE c.case_id = p_case_id) THEN 'ended' ELSE 'gone' END;
     END IF;
     INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
@@ -45,10 +58,11 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.operator_resolve_case(bigint, text, text) IS
+COMMENT ON FUNCTION payments.operator_resolve_case(bigint, text, text, bigint) IS
 'For operators: resolves a case for p_actor, journalled as operator_resolve_case with p_reason. It moves no money.
 Returns:
   resolved  it is no longer open.
   ended     it was resolved before; nothing changed.
+  changed   it would write off another amount than p_at_stake, which the operator saw; nothing changed.
   gone      there is no such case.
 Raises IK014 for arguments out of range.';

@@ -1,5 +1,7 @@
 -- Opens a case for each discrepancy, and resolves the cases whose discrepancy is gone. If a day has more than 200
 -- (c_most) discrepancies of one kind, they share one case. A case that an operator has resolved is not opened again.
+--
+-- Locks: each order whose account changes, then its case.
 CREATE OR REPLACE FUNCTION payments.statement_cases(p_provider text, p_account text)
 RETURNS void
 LANGUAGE plpgsql
@@ -48,20 +50,23 @@ BEGIN
         v_kept := array_append(v_kept, v_wanted.kind || v_wanted.order_id || v_wanted.event_key);
         v_case := payments.statement_find_case(
             p_account => p_account, p_kind => v_wanted.kind, p_order_id => v_wanted.order_id, p_event_key => v_wanted.event_key);
+        CONTINUE WHEN v_case.resolved_by IS NOT NULL OR v_case.resolved_at IS NULL AND v_case.detail = v_wanted.detail;
+        v_case.merchant := coalesce(v_case.merchant, v_wanted.merchant, p_account);
+        v_case.order_id := v_wanted.order_id;
+        v_case.kind := v_wanted.kind;
+        IF v_case.kind = ANY (c_kinds) THEN
+            PERFORM 1 FROM payments.orders AS o
+              WHERE o.merchant = v_case.merchant AND o.order_id = v_case.order_id FOR NO KEY UPDATE;
+            v_changed := v_changed || v_case;
+        END IF;
         IF v_case.case_id IS NULL THEN
             PERFORM payments.open_case(
-                p_merchant => coalesce(v_wanted.merchant, p_account), p_kind => v_wanted.kind, p_order_id => v_wanted.order_id,
+                p_merchant => v_case.merchant, p_kind => v_wanted.kind, p_order_id => v_wanted.order_id,
                 p_charge_id => v_wanted.movement_id, p_event_key => v_wanted.event_key, p_detail => v_wanted.detail);
-            v_case.merchant := coalesce(v_wanted.merchant, p_account);
-            v_case.order_id := v_wanted.order_id;
-            v_case.kind := v_wanted.kind;
-            v_changed := v_changed || v_case;
-        ELSIF v_case.resolved_at IS NOT NULL OR v_case.detail <> v_wanted.detail THEN
+        ELSE
             UPDATE payments.cases AS c
                SET resolved_at = NULL, reason = NULL, detail = v_wanted.detail
              WHERE c.merchant = v_case.merchant AND c.case_id = v_case.case_id AND c.resolved_by IS NULL;
-            CONTINUE WHEN NOT FOUND;
-            v_changed := v_changed || v_case;
         END IF;
     END LOOP;
     FOR v_case IN
@@ -69,13 +74,17 @@ BEGIN
          WHERE (p_account = '' OR c.merchant = p_account) AND c.resolved_at IS NULL AND c.detail ? 'day' AND c.detail ->> 'provider' = p_provider
            AND coalesce(c.detail ->> 'account', '') = p_account AND c.kind || c.order_id || c.event_key <> ALL (v_kept)
     LOOP
+        IF v_case.kind = ANY (c_kinds) THEN
+            PERFORM 1 FROM payments.orders AS o
+              WHERE o.merchant = v_case.merchant AND o.order_id = v_case.order_id FOR NO KEY UPDATE;
+            v_changed := v_changed || v_case;
+        END IF;
         UPDATE payments.cases AS c SET resolved_at = v_now, reason = 'the statements no longer differ'
          WHERE c.merchant = v_case.merchant AND c.case_id = v_case.case_id AND c.resolved_at IS NULL;
-        v_changed := v_changed || v_case;
     END LOOP;
     -- An account follows all of its cases at once. A refund without its reversal, for example, would seem an excess.
     FOR v_wanted IN
-        SELECT DISTINCT c.merchant, c.order_id FROM unnest(v_changed) AS c WHERE c.kind = ANY (c_kinds) ORDER BY 1, 2
+        SELECT DISTINCT c.merchant, c.order_id FROM unnest(v_changed) AS c ORDER BY 1, 2
     LOOP
         PERFORM payments.settle_payments(p_merchant => v_wanted.merchant, p_order_id => v_wanted.order_id);
     END LOOP;

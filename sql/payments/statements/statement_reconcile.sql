@@ -6,7 +6,7 @@
 -- If a line was imported in several versions, only the version marked in_force is used. This function changes no
 -- payment.
 --
--- Locks: the cases, the orders whose delivery they affect, then the attempts that need a status query.
+-- Locks: as statement_cases, then the attempts that need a status query.
 CREATE OR REPLACE FUNCTION payments.statement_reconcile(p_provider text, p_account text, p_days date[])
 RETURNS void
 LANGUAGE plpgsql

@@ -185,6 +185,34 @@ func TestRejectedPartialRefundIsOwed(t *testing.T) {
 	})
 }
 
+func TestWriteOffIsRefusedIfTheDebtHasGrown(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR)
+	p.complete()
+	p.rejectRefund("r1", 300)
+	seen := p.readOrder().Cases[0]
+	p.rejectRefund("r2", 200)
+	outcome, err := p.desk().WriteOff(t.Context(), seen.ID, seen.State.AtStake, "Ann", "transferred 3.00")
+	require.NoError(t, err)
+	require.Equal(t, operator.CaseChanged, outcome)
+	p.expectAccount("paid", []int64{500}, "refund_failed")
+}
+
+func TestDeliveringUndoesOnlyTheLatestWriteOff(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR)
+	p.complete()
+	p.rejectRefund("r1", 300)
+	p.resolveCase("refund_failed")
+	p.rejectRefund("r2", 700)
+	require.Equal(t, "checked", p.readOrder().Cases[0].State.Earlier[0].Reason)
+	p.resolveCase("refund_failed")
+	p.expectAccount("resolved", nil)
+	require.Equal(t, operator.OrderDelivered, p.deliverHeld(p.readOrder().Hold))
+	p.expectAccount("paid", nil)
+	require.EqualValues(t, 700, p.readOrder().Refundable)
+}
+
 func TestUnsentRefundGetsItsCaseOnlyIfNobodyRetries(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayQR)
@@ -219,6 +247,7 @@ func TestRejectionThatHintsAtARefundHoldsTheOrder(t *testing.T) {
 	p.expect(p.refund("k1", "r1"), http.StatusPaymentRequired)
 	p.expectAccount("under_review", nil, "refunded_at_provider")
 	p.expectNoAmountInOpenCases()
+	require.EqualValues(t, 300, p.readOrder().Hold.Owed, "staff see the promise that delivering withdraws")
 }
 
 func TestTransferIsRecordedBesideARefundInDoubt(t *testing.T) {
@@ -385,4 +414,6 @@ func TestRefundThatOnlyAStatementShowsAsFailedIsOwed(t *testing.T) {
 	p.expectActions("refund_failed repay_outside")
 	p.resolveCase("refund_failed")
 	p.expectAccount("resolved", nil)
+	require.Equal(t, operator.OrderDelivered, p.deliverHeld(p.readOrder().Hold))
+	p.expectAccount("paid", nil)
 }

@@ -30,3 +30,13 @@ func TestBodyThatIsCutShortOrStallsKeepsItsKey(t *testing.T) {
 	require.True(t, h.charge("k1", body).replayed())
 	require.Equal(t, 1, h.charges("order1"))
 }
+
+func TestIDThatNoURLCanNameIsRejected(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	for _, id := range []string{".", ".."} {
+		got := h.charge("key"+id, chargeBody(id, 1000))
+		require.Equal(t, http.StatusBadRequest, got.status)
+		require.Contains(t, got.body, "no URL can name")
+	}
+}

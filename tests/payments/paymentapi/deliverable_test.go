@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -175,8 +176,22 @@ func TestReversedPaymentIsNeitherDeliveredNorRefunded(t *testing.T) {
 	p.advanceRefusal(time.Minute)
 	p.resolveCase("payment_reversed")
 	p.advanceRefusal(time.Minute)
-	p.expectBlockedRefusal("resolved_case", "investigate")
+	p.expectAccount("resolved", nil)
 	p.expectLedger("charge 1000")
+}
+
+func TestReversedPaymentIsDeliveredOnlyIfStaffSaySo(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.complete()
+	merchant, chargeID := p.findOnlyCharge()
+	p.exec("SELECT payments.open_case($1, 'payment_reversed', 'order1', $2, 'line', '{}')", merchant, chargeID)
+	p.resolveCase("payment_reversed")
+	p.expectAccount("resolved", nil)
+	p.expectEvents("order_deliverable", 0)
+	require.Equal(t, operator.OrderDelivered, p.deliverHeld(p.readOrder().Hold))
+	p.expectAccount("paid", nil)
+	p.expectEvents("order_deliverable", 1)
 }
 
 // Every test of this package also ends by comparing the short cut with the full rule: see pgtest's invariants.sql.

@@ -76,7 +76,7 @@ func (p *purchase) expectOwedExtra(amount string) (summary, next string) {
 
 func (p *purchase) countLateExtraPayments() int {
 	p.t.Helper()
-	return p.sum("SELECT refunds FROM payments.count_late_extra_payments()")
+	return p.sum("SELECT extras FROM payments.count_late_debts()")
 }
 
 // exhaustAutomaticRefund sends the automatic refund, and skips to the end of its day of retries.

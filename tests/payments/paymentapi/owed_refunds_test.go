@@ -17,9 +17,9 @@ func (p *purchase) expectOwed(count int) {
 	require.NoError(p.t, err)
 	require.Len(p.t, page.Rows, count)
 	p.exec("UPDATE payments.orders SET refused_at = now() - interval '59 minutes'")
-	require.Zero(p.t, p.sum("SELECT orders FROM payments.count_late_refusals()"))
+	require.Zero(p.t, p.sum("SELECT refusals FROM payments.count_late_debts()"))
 	p.exec("UPDATE payments.orders SET refused_at = now() - interval '61 minutes'")
-	require.Equal(p.t, count, p.sum("SELECT orders FROM payments.count_late_refusals()"))
+	require.Equal(p.t, count, p.sum("SELECT refusals FROM payments.count_late_debts()"))
 }
 
 func TestStaffRefuseAnOrder(t *testing.T) {
