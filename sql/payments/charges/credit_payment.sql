@@ -38,8 +38,8 @@ DECLARE
     v_paid_at timestamptz := CASE WHEN p_evidence.paid_at >= p_charge.created_at - interval '10 minutes' THEN p_evidence.paid_at END;
     -- Nothing is refunded automatically if some of the money has gone back already.
     v_refund  boolean := p_evidence.refunded IS NOT TRUE AND p_evidence.dispute_amount IS NULL;
-    -- The shop is told to deliver if the provider reports no refund, or only a partial one. After a dispute, which the
-    -- caller records next, settle_payments tells the shop once the order is deliverable.
+    -- The shop is told to deliver if the provider reports no refund, or only a partial one. The caller records a refund
+    -- or dispute next, and settle_payments tells the shop once the order is deliverable.
     v_confirm boolean := (p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount) IS TRUE
         AND p_evidence.dispute_amount IS NULL;
 BEGIN
@@ -90,12 +90,6 @@ BEGIN
         PERFORM payments.open_account(
             p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id, p_hold => 'refunded_at_provider');
         PERFORM payments.settle_payments(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
-    ELSIF p_evidence.refunded_total >= p_charge.amount THEN
-        -- The caller records the full refund next. The order must not be deliverable even if that fails to match.
-        PERFORM payments.open_account(p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id);
-        UPDATE payments.returns AS r
-           SET promised = p_charge.amount
-         WHERE r.merchant = p_charge.merchant AND r.order_id = p_charge.order_id AND r.charge_id = p_charge.movement_id;
     END IF;
     -- The buyer may have another payment page open. Make those charges due, so that the reconciler closes them.
     UPDATE payments.movements AS m

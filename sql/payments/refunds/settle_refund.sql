@@ -119,7 +119,7 @@ BEGIN
            SET resolved_at = v_now
          WHERE c.merchant = p_refund.merchant AND c.order_id = p_refund.order_id AND c.charge_id = p_refund.of_id
            AND (c.kind = 'refunded_twice' AND c.resolved_at IS NULL
-                AND (c.detail ? 'excess' OR (c.detail ->> 'amount')::bigint = p_refund.amount)) IS TRUE;
+                AND (c.detail ? 'excess' OR c.detail ->> 'amount' = p_refund.amount::text)) IS TRUE;
         v_stored.excess := CASE WHEN FOUND THEN 0 ELSE v_stored.excess END;
     END IF;
     UPDATE payments.returns AS r

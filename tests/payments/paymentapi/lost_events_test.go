@@ -60,6 +60,7 @@ func TestRecoveryOfARefundedOrderDoesNotMisleadItsShop(t *testing.T) {
 		shop.readEvents(p)
 		require.Equal(t, "refunded", shop.status)
 		require.Equal(t, []string{"R1"}, shop.notices)
+		require.Zero(t, p.sum("SELECT count(*) FROM payments.cases WHERE kind = 'refund_failed'"))
 		p.expectLedger("charge 1000", "refund 1000")
 	})
 }

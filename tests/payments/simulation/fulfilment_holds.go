@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 
@@ -130,7 +131,7 @@ func (w *world) decideHold(c ledger.Case, r *rand.Rand) {
 	}
 }
 
-// deliverByHand withdraws the unpaid part of a promise, and a write-off of all that is left.
+// deliverByHand withdraws the unpaid part of a promise, and the latest write-offs if they leave nothing.
 func (w *world) deliverByHand(t *trade) {
 	w.useDesk(t.order, func(desk *operator.Desk, page operator.Order) error {
 		if page.Hold == nil {
@@ -144,8 +145,10 @@ func (w *world) deliverByHand(t *trade) {
 		if outcome != operator.OrderDelivered {
 			return err
 		}
-		if page.Hold.Amount <= shown.WrittenOff {
-			clear(t.writtenOff)
+		for left := shown.WrittenOff; page.Hold.Amount <= left && len(t.writtenOff) > 0; {
+			latest := slices.Max(slices.Collect(maps.Keys(t.writtenOff)))
+			left -= t.writtenOff[latest]
+			delete(t.writtenOff, latest)
 		}
 		if t.isShown = false; isInformed {
 			t.least, t.most = min(t.least, t.sumGone()+t.Stranded), min(t.most, t.sumGone()+t.Stranded)

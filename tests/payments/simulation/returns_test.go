@@ -48,7 +48,8 @@ func TestBrokenRulesOfAccountsAreFound(t *testing.T) {
 		"an excess opens a case", "update_excess_case", "BEGIN", "BEGIN RETURN;", "account/excess_unreported", 5,
 	})
 	check(func(s setup) bool { return s.rejectsRefunds && s.goods > 0 && len(s.providers) == 1 }, mutation{
-		"a write-off counts as returned", "is_refund_covered", "- v_account.written_off", "", "account/sent_too_much", 137,
+		"a write-off counts as returned", "is_refund_covered", ".unsent",
+		".unsent + (payments.get_account(p_refund.merchant, p_refund.of_id)).written_off", "account/sent_too_much", 137,
 	})
 	check(rejects, mutation{
 		"the list shows the debt", "list_debts", "r.charge_id, r.owed,", "r.charge_id, o.amount AS owed,",
