@@ -22,7 +22,7 @@ DECLARE
     v_charge     payments.movements;
     v_extra      payments.payment_account;
     v_beyond     bigint;
-    v_overflow   bigint := 0;
+    v_overflow   bigint := 0::bigint;
     v_unpaid     bigint;
     v_holding    text;
     v_is_planned boolean;
