@@ -22,8 +22,9 @@ import (
 
 const (
 	jsonType = "application/json"
-	// maxBody bounds a request body, in bytes.
-	maxBody = 64 << 10
+	// maxBody bounds a request body, in bytes. It fits every field at its limit, even if each character is escaped as a
+	// surrogate pair of 12 bytes.
+	maxBody = 512 << 10
 	// maxText bounds a text field, in characters.
 	maxText = 1024
 )

@@ -565,10 +565,7 @@ func (c Case) failureCode() string {
 }
 
 func (c Case) explainFailure(locale i18n.Locale) string {
-	if c.failureCode() == "" {
-		return ""
-	}
-	return ExplainRefundFailure(locale, c.provider(), c.failureCode(), "")
+	return ExplainRefundFailure(locale, c.provider(), c.failureCode(), cmp.Or(c.State, &State{}).FailureMessage)
 }
 
 func (c Case) provider() string { return cmp.Or(c.fact("provider"), c.Provider) }

@@ -82,6 +82,7 @@ func TestMain(m *testing.M) { pgtest.Main(m) }
 
 func requireExplained[Reason comparable](
 	t *testing.T, provider string, table map[Reason][]string, explain func(i18n.Locale, string, string, string) string,
+	quotes bool,
 ) {
 	t.Helper()
 	seen := map[string]bool{}
@@ -91,7 +92,8 @@ func requireExplained[Reason comparable](
 		for language := range i18n.Languages {
 			text := explain(i18n.Locale{Language: language}, provider, code, "raw message")
 			require.NotEmpty(t, text, code)
-			require.NotContains(t, text, "raw message")
+			require.NotRegexp(t, "^(The provider says|支付渠道返回)", text, "the meaning comes first")
+			require.Equal(t, quotes, strings.Contains(text, "raw message"), code)
 		}
 	}
 }
@@ -99,8 +101,8 @@ func requireExplained[Reason comparable](
 func TestDeclines(t *testing.T) {
 	t.Parallel()
 	for _, d := range providers.All() {
-		requireExplained(t, d.Name, d.Declines, casetext.ExplainDecline)
-		requireExplained(t, d.Name, d.RefundFailures, casetext.ExplainRefundFailure)
+		requireExplained(t, d.Name, d.Declines, casetext.ExplainDecline, false)
+		requireExplained(t, d.Name, d.RefundFailures, casetext.ExplainRefundFailure, true)
 	}
 	require.Contains(t, casetext.ExplainDecline(i18n.Locale{}, "stripe", "4051", ""), "4051", "another provider's code")
 	v := i18n.Locale{}

@@ -134,17 +134,20 @@ func ExplainDecline(locale i18n.Locale, provider, code, message string) string {
 	return quoteProvider(locale, code, message)
 }
 
-// ExplainRefundFailure is ExplainDecline for a refund.
+// ExplainRefundFailure says why a refund failed. It also quotes the provider, because one code can have many causes.
 func ExplainRefundFailure(locale i18n.Locale, provider, code, message string) string {
-	if reason, found := findReason(psp.OwnRefundFailures, code); found {
-		return refundFailures[reason][locale.Language]
-	}
-	for _, source := range codeSources(provider) {
-		if reason, found := findReason(source.RefundFailures, code); found {
+	for _, own := range []map[psp.RefundFailure][]string{psp.OwnRefundFailures, ownCodes.RefundFailures} {
+		if reason, found := findReason(own, code); found {
 			return refundFailures[reason][locale.Language]
 		}
 	}
-	return quoteProvider(locale, code, message)
+	quote := quoteProvider(locale, code, message)
+	for _, source := range codeSources(provider) {
+		if reason, found := findReason(source.RefundFailures, code); found {
+			return refundFailures[reason][locale.Language] + i18n.Text{" ", ""}[locale.Language] + quote
+		}
+	}
+	return quote
 }
 
 func findReason[Reason ~int](table map[Reason][]string, code string) (Reason, bool) {

@@ -36,6 +36,10 @@ type State struct {
 	LaterRefunds []string `json:"later_refunds,omitempty"`
 	// FailureCode says why the latest attempt of the case's refund failed, or the latest refund of its extra payment.
 	FailureCode string `json:"failure_code,omitempty"`
+	// FailureMessage has the provider's words for FailureCode.
+	FailureMessage string `json:"failure_message,omitempty"`
+	// Version is that of the case's order. A form carries it, so that it is refused once the order has changed.
+	Version string `json:"version,omitempty"`
 	// AfterLoss means that the database may have lost commits that recorded a repayment to the buyer, or the
 	// resolution of this case.
 	AfterLoss bool `json:"after_loss,omitempty"`

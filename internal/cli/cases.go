@@ -115,13 +115,13 @@ writes off its amount, which then counts as returned until "cases reopen".
 ` + casesHelp + `
 
 Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, resolved
-before, its amount has just changed, or no such case.`,
+before, its order has just changed, or no such case.`,
 	}, (*manualAction).resolveCase)
 }
 
 var resolveRejections = map[operator.Resolved]string{
 	operator.CaseAlreadyResolved: "was resolved before; `payonce cases list --state resolved` shows by whom and why",
-	operator.CaseChanged:         "has another amount now, so read it again",
+	operator.CaseChanged:         "is about an order that has just changed, so read it again",
 }
 
 func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, c operator.Case) error {
@@ -143,7 +143,8 @@ func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, c op
 			return err
 		}
 	}
-	outcome, err := desk.WriteOff(cmd.Context(), c.ID, state.AtStake, b.operation.Actor, b.operation.Reason)
+	outcome, err := desk.Expecting(state.Version).
+		ResolveCase(cmd.Context(), c.ID, b.operation.Actor, b.operation.Reason)
 	if err != nil {
 		return err
 	} else if outcome != operator.CaseResolved {

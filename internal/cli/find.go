@@ -69,6 +69,8 @@ func foundRow(f operator.Found) []string {
 	}
 	if f.Partial {
 		kind += " (similar ID)"
+	} else if f.Part != "" {
+		kind += " (matches " + f.Part + ")"
 	}
 	return []string{kind, f.ID, orDash(f.OrderID), state, sum, derefOrDash(f.Provider), derefOrDash(f.Scope), at(f.At)}
 }

@@ -72,12 +72,12 @@ func listProviderCalls() []providerCall {
 		"console: ask about a charge", `GET /v3/pay/`, (*staffDesk).payUnnoticed, (*staffDesk).askNow,
 		[3]string{
 			`response is recorded.*Paid ¥10`, `still has to pay|can still pay|has not paid`,
-			`gave no result.*Not known yet.*Nobody knows yet whether the buyer paid`,
+			`gave no result.*Not known yet.*Do not have the buyer pay again yet`,
 		},
 		isPaid, isUnknown, isUnknown, false,
 	}, {
 		"console: ask about a refund", refundCalls, (*staffDesk).refundUnnoticed, (*staffDesk).askNow,
-		[3]string{`response is recorded`, `was not made`, `gave no result`},
+		[3]string{`response is recorded|was refunded`, `was not made`, `gave no result`},
 		isRefunded, isUnknown, isUnknown, false,
 	}, {
 		"console: refund", refundCalls, (*staffDesk).pay, (*staffDesk).refund,
@@ -85,7 +85,7 @@ func listProviderCalls() []providerCall {
 		isRefunded, isUnchanged, isUnknown, false,
 	}, {
 		"console: refund an extra payment", refundCalls, (*staffDesk).payTwice, (*staffDesk).refundExtra,
-		[3]string{`is on its way|was refunded`, `No money moved|was not made`, `has not confirmed it yet`},
+		[3]string{`is on its way|was refunded`, `No money moved|was not made`, `has not accepted that refund yet`},
 		isRefunded, isUnknown, isUnknown, false, // payonce keeps sending a rejected refund of an extra payment
 	}, {
 		"reconcile", `GET /v3/pay/`, (*staffDesk).payUnnoticed, (*staffDesk).reconcile,

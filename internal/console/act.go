@@ -1,7 +1,6 @@
 package console
 
 import (
-	"net/http"
 	"strings"
 	"unicode/utf8"
 
@@ -13,32 +12,36 @@ import (
 // queryStatus queries the provider for the status of a charge or refund now.
 func (c *Console) queryStatus(v *visit) error {
 	ctx := v.r.Context()
-	chargeID, refundID, orderID := v.form.Get("charge"), v.form.Get("refund"), v.form.Get("order")
-	if (chargeID == "") == (refundID == "") || orderID == "" || !storable(chargeID+refundID+orderID) {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
+	chargeID, refundID := v.form.Get("charge"), v.form.Get("refund")
+	if (chargeID == "") == (refundID == "") {
+		return errBadForm
 	}
-	order, err := c.desk.Order(ctx, v.merchant(), orderID)
+	order, err := v.findOrder()
 	if err != nil {
-		return v.failOrderLookup(orderID, err)
+		return err
 	}
 	asked, err := c.desk.MakeDue(ctx, order, chargeID, refundID, v.person)
 	if err != nil {
 		return err
 	}
-	c.Log.InfoContext(ctx, "status query requested by an operator", "operator", v.person, "order_id", orderID,
-		"charge_id", chargeID, "refund_id", refundID, "outcome", asked)
-	back := orderURL(order.Merchant, orderID)
+	back := orderURL(order.Merchant, order.ID)
 	if refundID != "" {
-		back = refundedURL(order, refundID) // that page shows the refund's result
+		back = refundedURL(order, refundID)
 	}
 	if asked != operator.QueryDue {
-		return v.redirectWithNotice("asked_"+string(asked), back)
+		return v.finishForm("asked_"+string(asked), back)
 	}
 	inquiry, due, err := c.Reconciler.Ask(ctx, order.Merchant, chargeID+refundID)
 	if err != nil {
 		return err
 	}
-	return v.redirectWithNotice("asked_"+queryNotice(inquiry, due), back)
+	if order, err = v.findOrder(); err != nil {
+		return err
+	}
+	if refund, ok := refundOf(order, refundID); ok && !refund.IsOpen() { // The page then states its result.
+		return v.redirectWithNotice("", back)
+	}
+	return v.finishForm("asked_"+queryNotice(inquiry, due), back)
 }
 
 // queryNotice returns the name of the message that tells the operator the result of a status query.

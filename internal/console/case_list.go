@@ -3,8 +3,6 @@ package console
 import (
 	"net/http"
 	"strconv"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/operator"
@@ -38,59 +36,46 @@ func (v *visit) countCases(merchant, chosen string) (kinds []caseKind, total int
 
 // resolveCase closes a single case, or all the cases selected on a page. All of them get the same reason.
 func (c *Console) resolveCase(v *visit) error {
-	orderID, reason := v.form.Get("order"), strings.TrimSpace(v.form.Get("reason"))
-	var ids []int64
+	seen := map[int64]*string{}
 	for _, text := range v.form["case"] {
 		id, err := strconv.ParseInt(text, 10, 64)
-		if err != nil {
-			return rejection{http.StatusBadRequest, "error.bad_form"}
+		if err != nil || len(seen) == pageRows {
+			return errBadForm
 		}
-		ids = append(ids, id)
+		seen[id] = new(v.readSeen("seen-" + text))
 	}
-	switch n := utf8.RuneCountInString(reason); {
-	case len(ids) > pageRows || !storable(orderID+reason):
-		return rejection{http.StatusBadRequest, "error.bad_form"}
-	case len(ids) == 0:
+	if len(seen) == 0 {
 		return rejection{http.StatusUnprocessableEntity, "error.no_case"}
-	case n < 1 || n > 1000:
-		return rejection{http.StatusUnprocessableEntity, "end_need_reason"}
+	} else if !isReason(v.readReason()) {
+		return errNeedReason
+	}
+	outcomes, err := c.desk.ResolveCases(v.r.Context(), seen, v.person, v.readReason())
+	if err != nil {
+		return err
 	}
 	notice := "cases_resolved"
-	outcomes, err := c.desk.ResolveCases(v.r.Context(), ids, v.person, reason)
-	for n, outcome := range outcomes {
-		c.Log.InfoContext(v.r.Context(), "resolved a case manually", "operator", v.person, "case_id", ids[n], "outcome", outcome)
-		if len(ids) == 1 {
+	for _, outcome := range outcomes {
+		if len(seen) == 1 {
 			notice = "case_" + string(outcome)
 		} else if outcome != operator.CaseResolved {
 			notice = "cases_partly"
 		}
 	}
-	if err != nil {
-		return err
-	}
-	switch back := v.form.Get("back"); {
-	case back != "":
-		return v.redirectWithNotice(notice, safeRedirect(back))
-	case orderID == "": // the case has no known order
-		return v.redirectWithNotice(notice, Root+"/cases")
-	}
-	return v.redirectWithNotice(notice, orderURL(v.merchant(), orderID))
+	return v.finishForm(notice, safeRedirect(v.form.Get("back")))
 }
 
-// reopenCase undoes the write-off of a closed case.
+// reopenCase undoes the write-off of a closed case. That amount never changes, so the form needs no version.
 func (c *Console) reopenCase(v *visit) error {
-	one, err := v.findCase(v.form.Get("case"))
+	one, err := v.findCase()
 	if err != nil {
 		return err
 	}
-	reason := strings.TrimSpace(v.form.Get("reason"))
-	if n := utf8.RuneCountInString(reason); n < 1 || n > 1000 || !storable(reason) {
-		return rejection{http.StatusUnprocessableEntity, "end_need_reason"}
+	if !isReason(v.readReason()) {
+		return errNeedReason
 	}
-	outcome, err := c.desk.ReopenCase(v.r.Context(), one.ID, v.person, reason)
+	outcome, err := c.desk.ReopenCase(v.r.Context(), one.ID, v.person, v.readReason())
 	if err != nil {
 		return err
 	}
-	c.Log.InfoContext(v.r.Context(), "reopened a case", "operator", v.person, "case_id", one.ID, "outcome", outcome)
-	return v.redirectWithNotice("case_"+string(outcome), orderURL(one.Merchant, one.OrderID))
+	return v.finishForm("case_"+string(outcome), orderURL(one.Merchant, one.OrderID))
 }

@@ -3,6 +3,7 @@ package console_test
 import (
 	"net/http"
 	"net/url"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -26,10 +27,14 @@ func TestCasesAreClosedFromTheirListAloneOrTogether(t *testing.T) {
 	require.Equal(t, path, page.path, "the list stays")
 	require.Contains(t, page.text(), "The case is closed.")
 
-	page = ann.submit(page, "/console/case", url.Values{"case": {"2", "3", "4"}, "reason": {"new rate"}})
+	closeTogether := func(reason string, ids ...string) answered {
+		_, form, _ := strings.Cut(ann.get(path).body, `id="close-cases"`)
+		return ann.submit(answered{body: form}, "/console/case", url.Values{"case": ids, "reason": {reason}})
+	}
+	page = closeTogether("new rate", "2", "3", "4")
 	require.Regexp(t, `The selected cases are closed\. .* All 11 Fee higher than agreed 10`, page.text())
-	page = ann.submit(page, "/console/case", url.Values{"case": {"4", "5"}, "reason": {"again"}})
-	require.Contains(t, page.text(), "Some were closed before")
+	page = closeTogether("again", "4", "5")
+	require.Contains(t, page.text(), "Some selected cases were left as they are")
 	for _, wrong := range []url.Values{{"case": {}, "reason": {"x"}}, {"case": {"6", "x"}, "reason": {"x"}}, {"case": {"6", "7"}, "reason": {" "}}} {
 		require.GreaterOrEqual(t, ann.submit(page, "/console/case", wrong).status, http.StatusBadRequest, wrong)
 	}

@@ -30,9 +30,6 @@ var caseTexts = map[string]i18n.Text{
 			"order's own payment, so the buyer would get both back.",
 		"请勿用此表单处理多付的 %s：系统会持续重试该退款。此表单针对订单本身的付款，两者都完成会把两笔款项都退给买家。",
 	},
-	"open.refund_awaited": {
-		"%[2]s has not accepted the refund of %[1]s yet. We keep sending it.", "%[2]s尚未受理退款 %[1]s，系统会持续重试。",
-	},
 	"refund_warn_extra": {
 		"This form refunds the order's own payment, made with %s, not the extra one. To return the extra payment, follow its case instead. Doing both gives the buyer both payments back.",
 		"此表单退回的是订单本身的付款（%s），不是多付的那一笔。如需退回多余的付款，请按对应事项处理；两者都操作会把两笔款项都退给买家。",
@@ -47,25 +44,8 @@ var caseTexts = map[string]i18n.Text{
 	"event.refund_redirected": {"Refund sent to the merchant", "退款改退至商户"},
 	"event.charge_submitted":  {"Payment submitted, awaiting its money", "付款已提交，等待到账"},
 	"event.charge_reversing":  {"Reversal requested", "已请求撤销"},
+	"state.queued":            {"not sent yet", "待发出"},
 	"state.submitted":         {"awaiting money", "等待到账"},
-	"open.charge_submitted": {
-		"The buyer has submitted %s with %s. A voucher, bank transfer or bank debit can take days, so wait for the money.",
-		"买家已提交付款 %s（%s）。凭单、银行转账或银行扣款可能需要数天，请等待到账。",
-	},
-
-	"done.extra_underway": {"The extra payment is being refunded already.", "多余的付款已在退回中。"},
-	"done.extra_resolved": {"The case is closed already. Nothing was changed.", "该事项此前已关闭，未作任何更改。"},
-	"done.extra_gone":     {"This case has no extra payment. Nothing was refunded.", "该事项没有多余的付款，未退款。"},
-	"done.extra_at_provider": {
-		"Nothing was refunded: payonce cannot refund this payment safely. Follow the case's advice.", "未退款：系统无法安全地退回该笔付款，请按事项的处理办法操作。",
-	},
-	"done.extra_changed": {
-		"Nothing was refunded: the order's refunds have changed since you opened the page. Read the case again.", "未退款：打开页面后，该订单的退款情况已有变化，请重新阅读事项。",
-	},
-	"done.extra_recovering": {
-		"Nothing was refunded: the database may have lost an earlier refund. Try again when the check with the providers has ended.",
-		"未退款：数据库可能丢失了此前的退款记录，请在与支付渠道核对结束后重试。",
-	},
 
 	"webhook_kind.order_confirmation":      {"Order paid", "订单已支付"},
 	"webhook_kind.order_closed":            {"Order closed", "订单已关闭"},

@@ -16,7 +16,7 @@ type caseCard struct {
 	casetext.Advice
 
 	Urgent bool
-	// Back is the list to return to after the case is closed. Selectable means that the case can be closed together
+	// Back is the page to return to after the case is closed. Selectable means that the case can be closed together
 	// with others.
 	Back       string
 	Selectable bool
@@ -35,7 +35,8 @@ type caseCard struct {
 	Closes string
 	// Reopens means that the user may undo the write-off of this closed case.
 	Reopens bool
-	Token   string
+	// Token and Seen go into the card's forms. Seen is the version of its order.
+	Token, Seen string
 }
 
 // advisesRefund reports whether a case advises refunding the payment that paid the order. Only that payment can be
@@ -48,20 +49,24 @@ func advisesRefund(one operator.Case, action casetext.Action) bool {
 func (v *visit) card(one operator.Case) caseCard {
 	card := caseCard{
 		Case: one, Link: one.Known, Token: v.formToken, Acts: v.canWrite && one.ResolvedAt == nil,
-		Advice: one.Describe(v.locale()),
+		Advice: one.Describe(v.locale()), Back: orderURL(one.Merchant, one.OrderID),
 	}
 	var extra casetext.Extra
 	if one.State != nil {
-		extra = one.State.Extra
+		extra, card.Seen = one.State.Extra, one.State.Version
 	}
 	card.RefundsExtra = card.Acts && v.Refund != nil && extra == casetext.ExtraRefundable && !card.RulesOutExtraRefund
-	card.Refunds = card.Acts && advisesRefund(one, card.Action) && v.Refund != nil && one.Known
+	card.Refunds = card.Acts && v.Refund != nil && one.Known &&
+		(advisesRefund(one, card.Action) || card.Action == casetext.CheckRepayment)
 	card.Reopens = v.canWrite && one.WrittenOff > 0
 	if one.State != nil && one.State.Follows != "" {
 		card.Delivers, card.Repays, card.Closes = one.State.CanDeliver, one.State.ChargeID, "write_off"
 		if card.UnknownRemainder {
 			card.Closes = "write_off_unknown"
 		}
+	}
+	if one.Kind == "payment_reversed" {
+		card.Closes = "write_off"
 	}
 	card.Urgent = card.Acts && !card.Due.IsZero() && time.Until(card.Due) < urgentWithin
 	return card

@@ -28,9 +28,6 @@ import (
 // Root is the path prefix of the console.
 const Root = "/console"
 
-// maxListed limits the rows of a list that is not split into pages, such as the search results.
-const maxListed = 100
-
 // maxForm bounds a form, in bytes.
 const maxForm = 64 << 10
 
@@ -125,7 +122,6 @@ func (c *Console) Routes() *mux.Router {
 	router.HandleFunc(Root+"/login", c.public(c.logIn)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/logout", c.requireLogin(c.logOut)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/key", c.requireLogin(c.key)).Methods(get...)
-	router.HandleFunc(Root+"/key", c.requireWrite(c.resolveKey)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/upkeep", c.requireLogin(c.upkeep)).Methods(get...)
 	router.HandleFunc(keysPath, c.requireLogin(c.findKeys)).Methods(get...)
 	router.HandleFunc(applyPath, c.requireWrite(c.showApply)).Methods(get...)
@@ -133,6 +129,8 @@ func (c *Console) Routes() *mux.Router {
 	router.HandleFunc(Root+"/erase-note", c.requireWrite(c.eraseNote)).Methods(http.MethodPost)
 	if c.KeysOnly {
 		router.HandleFunc(Root, c.requireLogin(c.startWithKeys)).Methods(get...)
+		// A stored form would appear among the application's keys.
+		router.HandleFunc(Root+"/key", c.requireWrite(c.resolveKey)).Methods(http.MethodPost)
 	} else {
 		c.routePayments(router, get)
 	}
@@ -153,31 +151,31 @@ func (c *Console) routePayments(router *mux.Router, get []string) {
 	for what := range lists {
 		router.HandleFunc(Root+"/"+what, c.requireLogin(c.list(what))).Methods(get...)
 	}
-	if c.Refund != nil {
-		router.HandleFunc(Root+"/refund", c.requireWrite(c.confirmRefund)).Methods(get...)
-		router.HandleFunc(Root+"/refund", c.requireWrite(c.refund)).Methods(http.MethodPost)
-		router.HandleFunc(Root+"/refund-extra", c.requireWrite(c.confirmExtraRefund)).Methods(get...)
-		router.HandleFunc(Root+"/refund-extra", c.requireWrite(c.refundExtra)).Methods(http.MethodPost)
+	// A form that changes money or the books may have a page that asks for confirmation.
+	routeForm := func(path string, confirm, submit func(*visit) error) {
+		if confirm != nil {
+			router.HandleFunc(Root+path, c.requireWrite(confirm)).Methods(get...)
+		}
+		router.HandleFunc(Root+path, c.requireOnce(submit)).Methods(http.MethodPost)
 	}
+	if c.Refund != nil {
+		routeForm("/refund", c.confirmRefund, c.refund)
+		routeForm("/refund-extra", c.confirmExtraRefund, c.refundExtra)
+	}
+	routeForm("/repayment", c.recordRepayment, c.recordRepayment)
+	routeForm("/reverse-repayment", c.reverseRepayment, c.reverseRepayment)
+	routeForm("/{decision:deliver|refuse}", c.decideOrder, c.decideOrder)
+	routeForm("/case", nil, c.resolveCase)
+	routeForm("/reopen", nil, c.reopenCase)
+	routeForm("/key", nil, c.resolveKey)
+	routeForm("/statements/{form:empty|sign-off|reopen}", c.statements, c.changeMonth)
+	routeForm("/statements/undo", c.confirmUndo, c.undoStatement)
 	router.HandleFunc(Root+"/in-doubt", c.requireLogin(c.inDoubt)).Methods(get...)
 	router.HandleFunc(Root+"/search", c.requireLogin(c.search)).Methods(get...)
 	router.HandleFunc(Root+"/order", c.requireLogin(c.order)).Methods(get...)
 	router.HandleFunc(Root+"/ask", c.requireWrite(c.queryStatus)).Methods(http.MethodPost)
 	router.HandleFunc(Root+"/resend", c.requireWrite(c.resend)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/repayment", c.requireWrite(c.recordRepayment)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/reverse-repayment", c.requireWrite(c.confirmReversal)).Methods(get...)
-	router.HandleFunc(Root+"/reverse-repayment", c.requireWrite(c.reverseRepayment)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/{decision:deliver|refuse}", c.requireWrite(c.confirmDecision)).Methods(get...)
-	router.HandleFunc(Root+"/{decision:deliver|refuse}", c.requireWrite(c.decideOrder)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/case", c.requireWrite(c.resolveCase)).Methods(http.MethodPost)
-	router.HandleFunc(Root+"/reopen", c.requireWrite(c.reopenCase)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath, c.requireWrite(c.uploadStatement)).Methods(http.MethodPost)
-	router.HandleFunc(statementsPath+"/empty", c.requireWrite(c.declareEmpty)).Methods(http.MethodPost)
-	router.HandleFunc(statementsPath+"/sign-off", c.requireWrite(c.signOffMonth)).Methods(http.MethodPost)
-	router.HandleFunc(statementsPath+"/reopen", c.requireWrite(c.reopenMonth)).Methods(http.MethodPost)
-	router.HandleFunc(statementsPath+"/{form:empty|sign-off|reopen}", c.requireLogin(c.statements)).Methods(get...) // the page's URL after a rejected form
-	router.HandleFunc(statementsPath+"/undo", c.requireWrite(c.confirmUndo)).Methods(get...)
-	router.HandleFunc(statementsPath+"/undo", c.requireWrite(c.undoStatement)).Methods(http.MethodPost)
 	router.HandleFunc(statementsPath, c.requireLogin(c.statements)).Methods(get...)
 }
 
@@ -224,7 +222,7 @@ func (c *Console) snapshot(ctx context.Context) (snapshot, error) {
 		if err != nil {
 			return snapshot{}, err
 		}
-		held, err := c.desk.Keys(ctx, operator.Filter{State: "held", Limit: maxListed})
+		held, err := c.desk.Keys(ctx, operator.Filter{State: "held", Limit: usualRows})
 		if err != nil {
 			return snapshot{}, err
 		}

@@ -100,7 +100,7 @@ func TestStatusQueryOfARefund(t *testing.T) {
 	inDoubt := ann.get("/console/in-doubt")
 	require.Contains(t, inDoubt.text(), "Refund")
 	page = ann.submit(inDoubt, "/console/ask", nil)
-	require.Contains(t, page.text(), "The provider responded, and the outcome is recorded.")
+	require.Contains(t, page.text(), "¥10.50 was refunded.")
 	require.Equal(t, "succeeded", h.one(`SELECT status FROM payments.refunds`))
 
 	page = ann.submit(inDoubt, "/console/ask", nil)
@@ -170,7 +170,7 @@ func TestReleaseByHand(t *testing.T) {
 		require.Contains(t, page.text(), "ann released this key")
 		require.Contains(t, page.text(), "Released by an operator")
 	}
-	require.Equal(t, "0", h.one(`SELECT count(*)::text FROM guard.idempotency_keys`))
+	require.Equal(t, "0", h.one(`SELECT count(*)::text FROM guard.idempotency_keys WHERE scope = 'shop'`))
 	require.Equal(t, "unsent", h.one(`SELECT failure_kind FROM payments.charges`))
 }
 

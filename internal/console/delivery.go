@@ -3,76 +3,47 @@ package console
 import (
 	"maps"
 	"net/http"
-	"net/url"
-	"strconv"
-	"strings"
-	"unicode/utf8"
 
 	"github.com/gorilla/mux"
 
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
 // decisionBody is the page on which an operator confirms a decision about an order, and gives the reason.
 type decisionBody struct {
 	// Decision is deliver or refuse.
-	Decision        string
-	Order           operator.Order
-	Reason, Problem string
+	Decision string
+	Order    operator.Order
+	Summary  timeline.Line
 }
 
-// findDecision calls the given function with the decision and the order that a link or form names.
-func (v *visit) findDecision(fields url.Values, do func(decisionBody) error) error {
-	orderID, reason := fields.Get("order"), strings.TrimSpace(fields.Get("reason"))
-	if orderID == "" || !storable(orderID+reason) {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
-	}
-	order, err := v.desk.Order(v.r.Context(), v.merchant(), orderID)
-	if err != nil {
-		return v.failOrderLookup(orderID, err)
-	}
-	return do(decisionBody{Decision: mux.Vars(v.r)["decision"], Order: order, Reason: reason})
-}
-
-func (v *visit) renderDecision(status int, body decisionBody) error {
-	return v.render(status, "decision", v.text(body.Decision+"_title", body.Order.ID), body)
-}
-
-func (c *Console) confirmDecision(v *visit) error {
-	return v.findDecision(v.r.URL.Query(), func(body decisionBody) error {
-		if body.Decision == "deliver" && body.Order.Hold == nil {
-			return v.redirectWithNotice("deliver_undeliverable", orderURL(body.Order.Merchant, body.Order.ID))
-		}
-		return v.renderDecision(http.StatusOK, body)
-	})
-}
-
-// decideOrder delivers an order that has a debt or hold, or refuses an order. Submitting the form twice is harmless.
+// decideOrder asks for a reason, and then delivers an order that has a debt or hold, or refuses an order.
 func (c *Console) decideOrder(v *visit) error {
-	return v.findDecision(v.form, func(body decisionBody) (err error) {
-		ctx, order := v.r.Context(), body.Order
-		if body.Reason == "" || utf8.RuneCountInString(body.Reason) > 1000 {
-			body.Problem = v.text("end_need_reason")
-			return v.renderDecision(http.StatusUnprocessableEntity, body)
-		}
-		var outcome operator.OrderOutcome
-		if body.Decision == "deliver" {
-			var seen operator.Hold // An unreadable number matches no hold.
-			seen.CaseID, _ = strconv.ParseInt(v.form.Get("case"), 10, 64)
-			seen.Amount, _ = strconv.ParseInt(v.form.Get("left"), 10, 64)
-			seen.Owed, _ = strconv.ParseInt(v.form.Get("owed"), 10, 64)
-			outcome, err = c.desk.DeliverOrder(ctx, order, seen, v.person, body.Reason)
-		} else {
-			outcome, err = c.desk.RefuseOrder(ctx, order, v.person, body.Reason)
-		}
-		if err != nil {
-			return err
-		}
-		c.Log.InfoContext(ctx, "order decided by an operator", "operator", v.person, "order_id", order.ID,
-			"decision", body.Decision, "outcome", outcome)
-		return v.redirectWithNotice(body.Decision+"_"+string(outcome), orderURL(order.Merchant, order.ID))
-	})
+	order, err := v.findOrder()
+	if err != nil {
+		return err
+	}
+	ctx, decision, back := v.r.Context(), mux.Vars(v.r)["decision"], orderURL(order.Merchant, order.ID)
+	var outcome operator.OrderOutcome
+	switch {
+	case decision == "deliver" && order.Hold == nil:
+		return v.finishForm("changed", back)
+	case v.reads():
+		return v.render(http.StatusOK, "decision", v.text(decision+"_title", order.ID),
+			decisionBody{decision, order, timeline.Summarize(v.locale(), order)})
+	case !isReason(v.readReason()):
+		return errNeedReason
+	case decision == "deliver":
+		outcome, err = v.expectSeen().DeliverOrder(ctx, order, *order.Hold, v.person, v.readReason())
+	default:
+		outcome, err = v.expectSeen().RefuseOrder(ctx, order, v.person, v.readReason())
+	}
+	if err != nil {
+		return err
+	}
+	return v.finishForm(string(outcome), back)
 }
 
 func init() { maps.Copy(texts, deliveryTexts) }
@@ -106,7 +77,6 @@ var deliveryTexts = map[string]i18n.Text{
 	"reopen_open":                {"Undo the write-off…", "撤销核销…"},
 	"reopen":                     {"Undo the write-off", "撤销核销"},
 	"done.case_reopened":         {"The write-off is undone.", "已撤销核销。"},
-	"done.case_unchanged":        {"Nothing was changed: this case has no write-off.", "未作更改：该事项没有核销。"},
 	"event.operator_reopen_case": {"Write-off undone by an operator", "人工撤销核销"},
 
 	"refuse_open":  {"Refuse the order…", "拒绝订单…"},
@@ -118,18 +88,8 @@ var deliveryTexts = map[string]i18n.Text{
 	},
 	"refuse": {"Refuse the order", "拒绝订单"},
 
-	"done.deliver_delivered":     {"The order is released for delivery.", "订单已放行。"},
-	"done.deliver_exists":        {"The order is deliverable already.", "该订单已可发货。"},
-	"done.deliver_undeliverable": {"Nothing was changed: this order cannot be released now.", "未作更改：该订单目前无法放行。"},
-	"done.deliver_changed": {
-		"Nothing was changed: the order has changed since you opened the page.", "未作更改：打开页面后，该订单已有变化。",
-	},
-	"done.deliver_recovering": {
-		"Nothing was changed: the database may have lost a refund. Try again in a few minutes.",
-		"未作更改：数据库可能丢失了退款记录，请几分钟后重试。",
-	},
-	"done.refuse_refused": {"The order is refused.", "订单已拒绝。"},
-	"done.refuse_exists":  {"The order was refused before.", "该订单此前已被拒绝。"},
+	"done.delivered": {"The order is released for delivery.", "订单已放行。"},
+	"done.refused":   {"The order is refused.", "订单已拒绝。"},
 
 	"state.owed":                   {"refund owed", "应退未退"},
 	"event.operator_deliver_order": {"Order released by an operator", "人工放行订单"},

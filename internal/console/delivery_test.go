@@ -29,7 +29,7 @@ func TestStaffRefuseAnOrder(t *testing.T) {
 	ann := h.ann()
 	require.Equal(t, http.StatusCreated, h.post("/v1/charges", "k1",
 		`{"order_id":"order-1","provider":"stripe","payment_method":"pm_card_visa","amount":1050,"currency":"CNY"}`))
-	require.Contains(t, ann.get("/console/deliver?order=order-1").text(), "cannot be released now")
+	require.Contains(t, ann.get("/console/deliver?order=order-1").text(), orderChanged)
 	form := ann.get("/console/refuse?order=order-1")
 	require.Contains(t, form.text(), "or open a case if we cannot", "a refusal does not always refund")
 	refuse := func(reason string) string {
@@ -37,6 +37,6 @@ func TestStaffRefuseAnOrder(t *testing.T) {
 	}
 	require.Contains(t, refuse(" "), "Give a reason")
 	require.Contains(t, refuse("sold out"), "refused the order: sold out.")
-	require.Contains(t, refuse("sold out"), "The order was refused before.")
+	require.Contains(t, refuse("too late"), orderChanged)
 	require.Contains(t, ann.get("/console/orders?state=owed").text(), "Not deliverable: the shop has refused")
 }

@@ -46,6 +46,7 @@ type harness struct {
 	db        *pgtest.DB
 	conn      *pgx.Conn
 	log       *strings.Builder
+	console   *console.Console
 }
 
 func setup(t *testing.T) *harness {
@@ -80,6 +81,7 @@ func setupSimulated(t *testing.T, access console.Access, db *pgtest.DB, options 
 	served, _ := servertest.New(t, db.AppURL, all, config, log)
 	pages, err := served.NewConsole(ctx, db.Pool(t), access)
 	require.NoError(t, err)
+	h.console = pages
 	serving := http.NewServeMux()
 	serving.Handle("/", servertest.AddMetrics(served.API, served))
 	serving.Handle(console.Root, pages)

@@ -51,12 +51,10 @@ func heldOrders(t *testing.T, program string) {
 		b.submit("a[href^='/console/reverse-repayment']")
 		b.fill("#reason", "wrong order")
 		b.submit("button.grave")
-		closeCase("my mistake")
 		require.Equal(t, title, b.text(".case h3"))
-		require.Regexp(t, "Mei.*“my mistake”", b.text(".case"))
 	}
 
-	hold("delivered", "en", "Order is neither delivered nor refunded")
+	hold("delivered", "en", "Repayment reversed")
 	look("held")
 	b.submit(".case a[href^='/console/deliver']")
 	look("deliver")
@@ -65,15 +63,15 @@ func heldOrders(t *testing.T, program string) {
 	require.Equal(t, "Deliverable.", b.text("#delivery"))
 	require.Contains(t, b.text(".happened"), "Mei released the order for delivery: the buyer wants the tea.")
 
-	hold("refunded", "en", "Order is neither delivered nor refunded")
+	hold("refunded", "en", "Repayment reversed")
 	require.Equal(t, "Refund…", b.text(".case a[href$='#refund']"))
 	b.fill("#amount", "10.00")
 	b.submit("#refund button")
 	b.submit("button.grave")
 	require.Equal(t, "Nothing has to be done.", b.text("#next"))
 
-	hold("kept", "zh", "订单既未放行也未退款")
-	require.Equal(t, "保留款项…", b.text(".case summary"))
+	hold("kept", "zh", "线下退款已撤销")
+	require.Equal(t, "核销…", b.text(".case summary"))
 	closeCase("store credit")
 	require.Contains(t, b.text("#next"), "这是 Mei 的决定")
 	require.Equal(t, "放行发货…", b.text("a[href^='/console/deliver']"))

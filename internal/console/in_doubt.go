@@ -13,24 +13,24 @@ type inDoubtBody struct {
 	Now    time.Time
 	Doubts []operator.Doubt
 	// Keys has the other keys in doubt: those that belong to no charge or refund in Doubts.
-	Keys   []operator.Key
-	Listed int
+	Keys []operator.Key
 }
 
 func (c *Console) inDoubt(v *visit) error {
 	ctx := v.r.Context()
-	body := inDoubtBody{Now: time.Now(), Listed: maxListed}
-	var err error
-	if body.Doubts, err = c.desk.InDoubt(ctx, maxListed); err != nil {
-		return err
-	}
-	keys, err := c.desk.Keys(ctx, operator.Filter{State: "in_doubt", Limit: maxListed})
+	body := inDoubtBody{Now: time.Now()}
+	doubts, err := c.desk.InDoubt(ctx, v.readLimit()+1)
 	if err != nil {
 		return err
 	}
-	for _, key := range keys {
+	keys, err := c.desk.Keys(ctx, operator.Filter{State: "in_doubt", Limit: v.readLimit() + 1})
+	if err != nil {
+		return err
+	}
+	body.Doubts = keepFirst(v, doubts)
+	for _, key := range keepFirst(v, keys) {
 		ofADoubt := func(d operator.Doubt) bool { return d.Scope == key.Scope && d.Key == key.Key }
-		if !slices.ContainsFunc(body.Doubts, ofADoubt) {
+		if !slices.ContainsFunc(doubts, ofADoubt) {
 			body.Keys = append(body.Keys, key)
 		}
 	}

@@ -77,6 +77,8 @@ func isReason(text string) bool {
 	return text != "" && utf8.RuneCountInString(text) <= 1000 && storable(text)
 }
 
+func (v *visit) readReason() string { return strings.TrimSpace(v.form.Get("reason")) }
+
 // explain returns an error's message as a sentence in the user's language.
 func (v *visit) explain(err error) string {
 	text := v.language.Explain(err)
@@ -89,7 +91,7 @@ func (c *Console) resolveKey(v *visit) error {
 	restoreNames(v.form)
 	scope, name, form := v.form.Get("scope"), v.form.Get("key"), readResolveForm(v.form)
 	if !storable(scope + name + form.TradeNo + form.Code + form.Reason + form.Body) {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
+		return errBadForm
 	}
 	story, err := c.desk.Key(v.r.Context(), scope, name)
 	if err != nil && !errors.Is(err, operator.ErrNotFound) {
@@ -98,7 +100,7 @@ func (c *Console) resolveKey(v *visit) error {
 	decision := form.buildDecision(guard.Operation{Scope: scope, Key: name, Actor: v.person})
 	if form.Attempt != "" {
 		if decision.Fence, err = operator.ParseAttempt(form.Attempt); err != nil {
-			return rejection{http.StatusBadRequest, "error.bad_form"}
+			return errBadForm
 		}
 	}
 	switch {

@@ -95,7 +95,7 @@ func (c *Console) key(v *visit) error {
 
 func (v *visit) keyPage(status int, scope, name string, form resolveForm, problems []fieldProblem) error {
 	if !storable(scope + name + form.Step) {
-		return rejection{http.StatusNotFound, "error.not_found"}
+		return errNotFound
 	}
 	story, err := v.desk.Key(v.r.Context(), scope, name)
 	if errors.Is(err, operator.ErrNotFound) {
@@ -109,7 +109,7 @@ func (v *visit) keyPage(status int, scope, name string, form resolveForm, proble
 	}
 	body := keyBody{
 		KeyTimeline: story, Scope: scope, Name: name, End: form, Problems: problems,
-		Days: groupByDay(v.locale(), v.listKeyLines(story)),
+		Days: groupByDay(v.locale(), keepLast(v, v.listKeyLines(story))),
 	}
 	if key := story.Latest(); key != nil {
 		body.Open, body.Held, body.Note = key.State == "in_doubt", key.State == "held", labelNote(key.Note)
@@ -125,6 +125,7 @@ func (v *visit) keyPage(status int, scope, name string, form resolveForm, proble
 	if err := v.addAdvice(&body); err != nil {
 		return err
 	}
+	body.Story = keepLast(v, body.Story)
 	return v.render(status, "key", v.text("key_title", name), body)
 }
 

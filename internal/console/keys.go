@@ -195,10 +195,10 @@ func (c *Console) eraseNote(v *visit) error {
 		Scope: v.form.Get("scope"), Key: v.form.Get("key"), Actor: v.person, Reason: strings.TrimSpace(v.form.Get("reason")),
 	}
 	if o.Scope == "" || o.Key == "" || !storable(o.Scope+o.Key+o.Reason) {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
+		return errBadForm
 	}
 	if !isReason(o.Reason) {
-		return rejection{http.StatusUnprocessableEntity, "end_need_reason"}
+		return errNeedReason
 	}
 	erased, err := c.desk.EraseNote(v.r.Context(), o)
 	if isInvalidOperation(err) {

@@ -107,7 +107,7 @@ func (v *visit) readDecisions() (body applyBody, rows []applyRow, err error) {
 	switch {
 	case v.form.Has("reviewed"):
 		if json.NewDecoder(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(content))).Decode(&rows) != nil {
-			return body, nil, errBadUpload
+			return body, nil, errBadForm
 		}
 	case len(content) <= maxDecisionsFile:
 		var read []decisions.Row

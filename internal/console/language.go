@@ -2,6 +2,7 @@ package console
 
 import (
 	"net/http"
+	"net/url"
 	"time"
 
 	"github.com/payonce/payonce/internal/i18n"
@@ -33,18 +34,25 @@ func (v *visit) switchLanguage() bool {
 	return true
 }
 
-func (v *visit) otherLanguageURL() string {
-	there := *v.r.URL
-	query := there.Query()
-	if !v.reads() {
-		// After a POST, the URL does not say which idempotency key the page shows, so take that from the form.
-		for _, name := range []string{"scope", "key"} {
-			if value := v.form.Get(name); value != "" {
-				query.Set(name, value)
+// pageFields are the fields of a form that say which page it belongs to.
+var pageFields = []string{
+	"merchant", "order", "seen", "charge", "amount", "reference", "reason", "scope", "key", "names", "step", "month",
+}
+
+// buildAddress returns the address of the named page, which is being rendered, with one parameter set. The path of a
+// form also serves the form's page. Only an error has no such address, so it leads to the start page.
+func (v *visit) buildAddress(page, parameter, value string) string {
+	there, query := *v.r.URL, v.r.URL.Query()
+	if !v.reads() && page == "error" {
+		there = url.URL{Path: Root}
+	} else if !v.reads() {
+		for _, name := range pageFields {
+			if v.form.Get(name) != "" {
+				query.Set(name, v.form.Get(name))
 			}
 		}
 	}
-	query.Set("lang", v.language.Other().Code())
+	query.Set(parameter, value)
 	there.RawQuery = query.Encode()
 	return there.RequestURI()
 }

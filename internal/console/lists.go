@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/payonce/payonce/internal/casetext"
@@ -82,7 +83,7 @@ func (c *Console) list(what string) func(*visit) error {
 		}
 		next, err := own.read(v, query, &body)
 		if errors.Is(err, operator.ErrCursor) {
-			return rejection{http.StatusNotFound, "error.not_found"}
+			return errNotFound
 		} else if err != nil {
 			return err
 		}
@@ -133,6 +134,11 @@ func (b listBody) readFilters(zone *time.Location) (query operator.Query, proble
 // count.
 func (b listBody) CountFilters() int {
 	return len(slices.DeleteFunc([]string{b.Merchant, b.State, b.Provider, b.From, b.To, b.Min, b.Max, b.Currency}, func(value string) bool { return value == "" }))
+}
+
+// NameState returns the name of a state's text in this list.
+func (b listBody) NameState(state string) string {
+	return qualifyState(strings.TrimSuffix(b.What, "s"), state)
 }
 
 // fileName builds the name of a CSV download from the list's name and date range.

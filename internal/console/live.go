@@ -11,7 +11,6 @@ type liveBody struct {
 	snapshot
 
 	Figures metrics.Figures
-	Listed  int
 }
 
 func (c *Console) live(v *visit) error {
@@ -19,5 +18,5 @@ func (c *Console) live(v *visit) error {
 	if err != nil {
 		return err
 	}
-	return v.render(http.StatusOK, "live", v.text("live"), liveBody{now, c.Figures(), maxListed})
+	return v.render(http.StatusOK, "live", v.text("live"), liveBody{now, c.Figures()})
 }

@@ -23,10 +23,11 @@ type orderBody struct {
 	Next   string
 	// Delivery says whether the order is deliverable.
 	Delivery string
-	// Refunded is the result of the refund that the user has just made.
+	// Refunded is the final result of the refund that the user has just made or asked about.
 	Refunded *timeline.Line
 	Cases    []caseCard
-	Open     []openWork
+	// Open has the charges and refunds without a final status. The page offers a status query for each.
+	Open, Movements []movementOf
 	// Refund is the refund form. It is nil if nothing is refundable, the user is read-only, or this console cannot
 	// send refunds.
 	Refund *refundForm
@@ -46,38 +47,38 @@ type day struct {
 	Lines []timeline.Line
 }
 
-// openWork is an unfinished charge or refund. The page offers a status query for it.
-type openWork struct{ Kind, ID, OrderID, Provider, Text string }
-
 func (c *Console) order(v *visit) error {
-	id := v.r.URL.Query().Get("id")
-	if !storable(id) {
-		return rejection{http.StatusNotFound, "error.not_found"}
+	if !storable(v.form.Get("id")) {
+		return errNotFound
 	}
-	order, err := c.desk.Order(v.r.Context(), v.merchant(), id)
+	order, err := c.desk.Order(v.r.Context(), v.merchant(), v.form.Get("id"))
 	if err != nil {
-		return v.failOrderLookup(id, err)
+		return err
 	}
-	return v.orderPage(http.StatusOK, order, newRefundForm(order))
+	return v.orderPage(http.StatusOK, order, newRefundForm())
+}
+
+// findOrder returns the order that a form names.
+func (v *visit) findOrder() (operator.Order, error) {
+	if v.form.Get("order") == "" {
+		return operator.Order{}, errBadForm
+	}
+	return v.desk.Order(v.r.Context(), v.merchant(), v.form.Get("order"))
 }
 
 // merchant returns the "merchant" parameter of the URL or the submitted form, or "" if there is none.
 func (v *visit) merchant() string {
-	name := v.form.Get("merchant")
-	if v.reads() {
-		name = v.r.URL.Query().Get("merchant")
-	}
-	if !storable(name) {
+	if !storable(v.form.Get("merchant")) {
 		return "\uFFFD" // an ID that matches no merchant
 	}
-	return name
+	return v.form.Get("merchant")
 }
 
 // resend delivers a merchant webhook again.
 func (c *Console) resend(v *visit) error {
 	filter := outbox.Filter{Merchant: v.merchant(), OrderID: v.form.Get("order")}
-	if filter.OrderID == "" || !storable(filter.OrderID) {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
+	if filter.OrderID == "" {
+		return errBadForm
 	}
 	back := orderURL(filter.Merchant, filter.OrderID)
 	switch err := outbox.Resend(v.r.Context(), c.Pool, filter, v.form.Get("event"), v.person); {
@@ -89,44 +90,34 @@ func (c *Console) resend(v *visit) error {
 	return v.redirectWithNotice("resend", back)
 }
 
-// failOrderLookup responds to an error of Desk.Order.
-func (v *visit) failOrderLookup(id string, err error) error {
-	if errors.Is(err, operator.ErrNotFound) {
-		return v.fail(http.StatusNotFound, "order_gone", id)
-	}
-	if ambiguous, ok := errors.AsType[*operator.AmbiguousError](err); ok {
-		return v.render(http.StatusMultipleChoices, "merchants", v.text("order_title", id), ambiguous)
-	}
-	return err
-}
-
 func (v *visit) orderPage(status int, order operator.Order, refund refundForm) error {
 	events, err := outbox.List(v.r.Context(), v.Pool, outbox.Filter{Merchant: order.Merchant, OrderID: order.ID}, outbox.MaxListed)
 	if err != nil {
 		return err
 	}
 	locale := v.locale()
+	order.Story = keepLast(v, order.Story)
 	body := orderBody{
-		Order: order, Answer: timeline.Summarize(locale, order), Next: timeline.Next(locale, order), Days: groupByDay(locale, timeline.Lines(locale, order)),
-		Open: v.openWork(order), Events: events,
-		Delivery: timeline.DescribeDelivery(locale, order),
+		Order: order, Answer: timeline.Summarize(locale, order), Next: timeline.Next(locale, order),
+		Delivery: timeline.DescribeDelivery(locale, order), Days: groupByDay(locale, timeline.Lines(locale, order)),
+		Movements: listMovements(order), Events: keepLast(v, events),
 	}
-	body.Subjects, body.Facts = describePurchase(order)
-	if v.canWrite && v.Refund != nil && refund.Left.Amount > 0 {
+	body.Open = keepLast(v, slices.DeleteFunc(slices.Clone(body.Movements), func(m movementOf) bool {
+		return m.Kind == "dispute" || !m.IsOpen() // a dispute is shown as a case
+	}))
+	body.Movements = keepLast(v, body.Movements)
+	subjects, facts := describePurchase(order)
+	body.Subjects, body.Facts = keepFirst(v, subjects), keepFirst(v, facts)
+	if v.canWrite && v.Refund != nil && order.Refundable > 0 {
 		refund.Warnings = v.warnOfCases(order)
 		body.Refund = &refund
 	}
 	if v.canWrite && len(order.Payments) > 0 {
-		v.repayment.ChargeID = cmp.Or(v.repayment.ChargeID, v.r.URL.Query().Get("repay"))
+		v.repayment.ChargeID = cmp.Or(v.repayment.ChargeID, v.form.Get("repay"))
 		body.Repayment = &v.repayment
 	}
-	if id := v.r.URL.Query().Get("refund"); id != "" && status == http.StatusOK {
-		if found, ok := refundOf(order, id); ok {
-			body.Refunded = v.describeRefund(order, found)
-			if found.ChargeID != orEmpty(order.PaidChargeID) {
-				body.Refunded.Text = v.joinSentences(v.text("refunded_extra"), body.Refunded.Text)
-			}
-		}
+	if found, ok := refundOf(order, v.form.Get("refund")); ok && status == http.StatusOK && !found.IsOpen() {
+		body.Refunded = v.describeRefund(order, found)
 	}
 	for _, one := range order.Cases {
 		if one.ResolvedAt == nil || one.WrittenOff > 0 {
@@ -141,6 +132,7 @@ func (v *visit) orderPage(status int, order operator.Order, refund refundForm) e
 		}
 		return a.Due.Compare(b.Due)
 	})
+	body.Cases = keepFirst(v, body.Cases)
 	return v.render(status, "order", v.text("order_title", order.ID), body)
 }
 
@@ -172,61 +164,26 @@ func groupByDay(locale i18n.Locale, lines []timeline.Line) []day {
 	return all
 }
 
-// openWork lists the charges and refunds that have no final status yet.
-func (v *visit) openWork(order operator.Order) []openWork {
-	var open []openWork
-	for _, m := range movements(order) {
-		if m.Kind == "dispute" { // a dispute is shown as a case
-			continue
-		}
-		name := "open." + m.Kind
-		switch m.Status {
-		case "pending":
-			if m.Submitted {
-				name += "_submitted"
-			} else if m.Kind == "charge" && m.StalledSince != nil { // the buyer may have paid since the last result
-				name += "_in_doubt"
-			}
-		case "in_doubt", "processing":
-			name += "_in_doubt"
-			if m.AwaitsAcceptance() {
-				name = "open.refund_awaited"
-			}
-		default:
-			continue
-		}
-		open = append(open, openWork{
-			Kind: m.Kind, ID: m.ID(), OrderID: order.ID, Provider: m.Provider,
-			Text: v.text(name, v.locale().Money(m.Amount, m.Currency), casetext.ProviderName(v.locale(), m.Provider)),
-		})
-	}
-	return open
-}
-
+// describeRefund states the final result of a refund. The order's summary describes those that have none yet.
 func (v *visit) describeRefund(order operator.Order, refund operator.Movement) *timeline.Line {
 	locale := v.locale()
-	charge := chargeOf(order, refund.ChargeID)
-	amount, provider := locale.Money(refund.Amount, refund.Currency), casetext.ProviderName(locale, charge.Provider)
-	switch refund.Status {
-	case "succeeded":
-		if refund.Origin == operator.OriginManual {
-			return &timeline.Line{Mood: timeline.Good, Text: v.text("repayment_recorded", amount)}
-		}
-		return &timeline.Line{Mood: timeline.Good, Text: v.joinSentences(v.text("refunded_succeeded", amount), casetext.RefundArrival(locale, charge.Provider))}
-	case "failed":
-		var code, message string
-		if refund.FailureCode != nil {
-			code = *refund.FailureCode
-		}
-		if refund.FailureMessage != nil {
-			message = *refund.FailureMessage
-		}
-		return &timeline.Line{Mood: timeline.Bad, Text: v.joinSentences(v.text("refunded_failed", amount), casetext.ExplainRefundFailure(locale, charge.Provider, code, message))}
-	case "pending":
-		return &timeline.Line{Mood: timeline.Waiting, Text: v.text("refunded_pending", amount, provider)}
+	amount, provider := locale.Money(refund.Amount, refund.Currency), order.FindAccount(refund.ChargeID).Provider
+	line := timeline.Line{Mood: timeline.Good}
+	switch {
+	case refund.Status == "failed":
+		why := casetext.ExplainRefundFailure(locale, provider, orEmpty(refund.FailureCode), orEmpty(refund.FailureMessage))
+		line = timeline.Line{Mood: timeline.Bad, Text: v.joinSentences(v.text("refunded_failed", amount), why)}
+	case refund.Destination != "": // The buyer has not got it, as its case says.
+		return nil
+	case refund.Origin == operator.OriginManual:
+		line.Text = v.text("repayment_recorded", amount)
 	default:
-		return &timeline.Line{Mood: timeline.Waiting, Text: v.text("refunded_in_doubt", amount, provider)}
+		line.Text = v.joinSentences(v.text("refunded_succeeded", amount), casetext.RefundArrival(locale, provider))
 	}
+	if refund.ChargeID != orEmpty(order.PaidChargeID) {
+		line.Text = v.joinSentences(v.text("refunded_extra"), line.Text)
+	}
+	return &line
 }
 
 // joinSentences joins two sentences. Chinese has no space between them.

@@ -62,10 +62,15 @@ var overviewTexts = map[string]i18n.Text{
 	"cases_select_all":    {"Select all on this page", "全选本页"},
 	"cases_resolve":       {"Close the selected cases", "关闭所选事项"},
 	"done.cases_resolved": {"The selected cases are closed.", "所选事项已关闭。"},
-	"done.cases_partly":   {"The selected cases are closed. Some were closed before, and keep their earlier note.", "所选事项已关闭。其中部分此前已关闭，其处理记录保持不变。"},
-	"error.no_case":       {"Select at least one case. Nothing was changed.", "请至少选择一个事项。没有任何更改。"},
+	"refused.cases_partly": {
+		"Some selected cases were left as they are: they were closed before, or their order has changed. The others are closed.",
+		"部分所选事项未作更改：它们此前已关闭，或其订单已有变化。其余事项已关闭。",
+	},
+	"error.no_case": {"Select at least one case. Nothing was changed.", "请至少选择一个事项。没有任何更改。"},
 
 	"search_partial":     {"No ID is exactly %s. These orders have one that starts with it.", "没有与“%s”完全一致的编号，以下订单的编号以此开头。"},
+	"search_parts":       {"Nothing matches all of %s. These orders match a part of it.", "没有与“%s”完全一致的结果，以下订单只与其中一部分一致。"},
+	"search_part":        {"matches %s", "与 %s 一致"},
 	"search_pending":     {"The metadata is still being indexed, so only IDs are certain to be found.", "附加数据的索引尚未建立完成，目前请按编号搜索。"},
 	"search_as_of":       {"Metadata can be found up to %s. For a newer order, try again in a moment.", "附加数据的索引截至 %s。此后的订单请稍后再搜索。"},
 	"search_amount":      {"Show the payments of %s", "查看金额为 %s 的收款"},

@@ -34,9 +34,9 @@ func TestFormsWarnWhileAnExtraPaymentAwaitsItsRefund(t *testing.T) {
 
 	const warning = "Do not use this form for the extra payment of ¥10.50"
 	order := ann.get("/console/order?id=order-1")
-	require.Regexp(t, `(?s)WeChat Pay has not accepted the refund of ¥10\.50 yet.*Do not repay the buyer.*`+
+	require.Regexp(t, `(?s)owed ¥10\.50, and the provider has not accepted that refund yet.*Do not repay the buyer.*`+
 		warning, order.text())
-	require.NotContains(t, order.text(), "Nobody knows")
+	require.NotContains(t, order.text(), "has not confirmed")
 	require.Contains(t, ann.fill(order, "1").text(), warning)
 	repayment := url.Values{"amount": {"10.50"}, "reference": {"T1"}, "reason": {"paid twice"}}
 	confirmation := ann.submit(order, "/console/repayment", repayment)

@@ -44,6 +44,7 @@ func TestReadersSeeNoQueryString(t *testing.T) {
 	ann, reader := h.logInToKeys(password), h.logInToKeys("only "+password)
 	ann.submit(ann.get("/console/key?scope=ann&key=released"), "/console/key",
 		url.Values{"what": {"release"}, "reason": {"no charge"}, "confirm": {"yes"}})
+	h.exec(forgetForms) // An unknown route's hint shows that of the newest key.
 	for path, isShownToOperators := range map[string]bool{
 		"key?scope=ann&key=doubt": true, "key?scope=ann&key=released": true,
 		"keys?format=csv": true, "keys?format=csv&state=released": true,

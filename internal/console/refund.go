@@ -11,8 +11,6 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/payonce/payonce/internal/casetext"
@@ -35,64 +33,44 @@ const keyPrefix = "console-"
 const maxReason = 80
 
 type refundForm struct {
-	OrderID string
 	// ID is the refund ID. It is generated with the form, so repeated submissions make one refund.
 	ID             string
 	Amount, Reason string
 	Problem        string
-	// Left is what can still be refunded.
-	Left money.Money
-	// seenLeft is the amount that was refundable when the form was shown.
-	seenLeft int64
 	// Warnings tells the operator about open cases for which this refund may be the wrong action.
 	Warnings []string
 }
 
-func newRefundForm(order operator.Order) refundForm {
+func newRefundForm() refundForm {
 	id := make([]byte, 16)
 	_, _ = rand.Read(id) // never fails
-	return refundForm{OrderID: order.ID, ID: "rf_" + hex.EncodeToString(id), Left: refundable(order)}
-}
-
-// refundable returns how much of an order's payment can still be refunded.
-func refundable(order operator.Order) money.Money {
-	return money.Money{Amount: order.Refundable, Currency: order.Currency}
+	return refundForm{ID: "rf_" + hex.EncodeToString(id)}
 }
 
 var refundIDs = regexp.MustCompile(`^rf_[0-9a-f]{32}$`)
 
 // readRefundForm reads the form of the order page or of the confirmation page.
-func readRefundForm(sent url.Values) (refundForm, error) {
-	form := refundForm{
-		OrderID: sent.Get("order"), ID: sent.Get("refund"), Amount: sent.Get("amount"), Reason: strings.TrimSpace(sent.Get("reason")),
+func (v *visit) readRefundForm() (refundForm, operator.Order, error) {
+	form := refundForm{ID: v.form.Get("refund"), Amount: v.form.Get("amount"), Reason: v.readReason()}
+	if !refundIDs.MatchString(form.ID) {
+		return form, operator.Order{}, errBadForm
 	}
-	var err error
-	form.seenLeft, err = strconv.ParseInt(sent.Get("left"), 10, 64)
-	if err != nil || form.OrderID == "" || !refundIDs.MatchString(form.ID) || !storable(form.OrderID+form.Amount+form.Reason) {
-		return form, rejection{http.StatusBadRequest, "error.bad_form"}
-	}
-	return form, nil
+	order, err := v.findOrder()
+	return form, order, err
 }
 
-// isStale reports whether the refundable amount has changed since the form was shown. If it has, somebody else may
-// already have made the refund that this operator intends.
-func (f *refundForm) isStale() bool { return f.seenLeft != f.Left.Amount }
-
 // check returns the form's amount, and sets Problem if the form is invalid.
-func (f *refundForm) check(v *visit) money.Money {
-	left := v.locale().Money(f.Left.Amount, f.Left.Currency)
-	amount, err := readAmount(f.Amount, f.Left.Currency)
+func (f *refundForm) check(v *visit, order operator.Order) money.Money {
+	amount, err := readAmount(f.Amount, order.Currency)
 	switch {
-	case f.isStale():
-		f.Problem = v.text("refund_stale")
 	case errors.Is(err, errNoAmount):
 		f.Problem = v.text("refund_no_amount")
 	case errors.Is(err, errOtherCurrency):
-		f.Problem = v.text("refund_other_currency", f.Left.Currency)
+		f.Problem = v.text("refund_other_currency", order.Currency)
 	case err != nil:
 		f.Problem = v.text("refund_unclear")
-	case amount.Amount > f.Left.Amount:
-		f.Problem = v.text("refund_too_much", left)
+	case amount.Amount > order.Refundable:
+		f.Problem = v.text("refund_too_much", v.locale().Money(order.Refundable, order.Currency))
 	case utf8.RuneCountInString(f.Reason) > maxReason:
 		f.Problem = v.text("refund_long_reason", maxReason)
 	}
@@ -101,71 +79,59 @@ func (f *refundForm) check(v *visit) money.Money {
 
 // refundBody is the confirmation page of a refund.
 type refundBody struct {
-	Merchant          string
+	Order             operator.Order
 	Form              refundForm
 	Amount            money.Money
 	Provider, Arrival string
-	// All means that the refund covers the whole remaining amount.
-	All bool
 }
 
 func (c *Console) confirmRefund(v *visit) error {
-	form, err := readRefundForm(v.r.URL.Query())
+	form, order, err := v.readRefundForm()
 	if err != nil {
 		return err
 	}
-	order, err := c.desk.Order(v.r.Context(), v.merchant(), form.OrderID)
-	if err != nil {
-		return v.failOrderLookup(form.OrderID, err)
-	}
-	if _, made := refundOf(order, form.ID); made { // the user navigated back after submitting
+	amount := form.check(v, order)
+	switch made, isMade := refundOf(order, form.ID); {
+	case isMade && made.Amount == amount.Amount: // the user navigated back after submitting
 		v.redirect(refundedURL(order, form.ID))
 		return nil
-	}
-	form.Left = refundable(order)
-	amount := form.check(v)
-	if form.Problem != "" {
+	case v.readSeen("seen") != order.Version: // Tell the user early. The refund itself compares this under its lock.
+		return v.redirectWithNotice("changed", orderURL(order.Merchant, order.ID))
+	case form.Problem != "":
 		return v.orderPage(http.StatusUnprocessableEntity, order, form)
 	}
 	form.Warnings = v.warnOfCases(order)
-	paid := chargeOf(order, *order.PaidChargeID)
-	return v.render(http.StatusOK, "refund", v.text("refund_confirm_title", v.locale().Money(amount.Amount, amount.Currency)), refundBody{
-		Merchant: order.Merchant, Form: form, Amount: amount, Provider: paid.Provider, Arrival: casetext.RefundArrival(v.locale(), paid.Provider), All: amount.Amount == form.Left.Amount,
+	provider := order.FindAccount(orEmpty(order.PaidChargeID)).Provider
+	return v.render(http.StatusOK, "refund", v.text("refund_confirm_title", amount.String()), refundBody{
+		Order: order, Form: form, Amount: amount, Provider: provider, Arrival: casetext.RefundArrival(v.locale(), provider),
 	})
 }
 
 // refund makes a refund that was confirmed.
 func (c *Console) refund(v *visit) error {
 	ctx := v.r.Context()
-	form, err := readRefundForm(v.form)
+	form, order, err := v.readRefundForm()
 	if err != nil {
 		return err
 	}
-	order, err := c.desk.Order(ctx, v.merchant(), form.OrderID)
-	if err != nil {
-		return v.failOrderLookup(form.OrderID, err)
-	}
-	form.Left = refundable(order)
 	amount, err := money.ParseDecimal(form.Amount, order.Currency) // the confirmation page has normalized it
 	if err != nil || amount.Amount <= 0 {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
-	}
-	if _, made := refundOf(order, form.ID); !made && form.isStale() {
-		form.Problem = v.text("refund_stale")
-		return v.orderPage(http.StatusConflict, order, form)
+		return errBadForm
 	}
 	body, err := json.Marshal(map[string]any{"order_id": order.ID, "refund_id": form.ID, "amount": amount.Amount, "reason": form.Reason})
 	if err != nil {
 		return err
 	}
-	if err := c.desk.NoteRefund(ctx, order, form.ID, v.person, form.Reason); err != nil {
-		return err
+	if v.readSeen("seen") == order.Version { // An outdated form is about to be refused, and leaves no trace.
+		if err := c.desk.NoteRefund(ctx, order, form.ID, v.person, form.Reason); err != nil {
+			return err
+		}
 	}
 	hash := sha256.Sum256(body)
 	request := payments.RefundRequest{
 		Guard:   guard.Request{Scope: order.Merchant, Key: keyPrefix + form.ID, Path: refundPath, Hash: hash[:]},
 		OrderID: order.ID, RefundID: chooseRefundID(order, form.ID, amount.Amount), Amount: amount.Amount,
-		Reason: form.Reason, PaysDebt: true,
+		Reason: form.Reason, PaysDebt: true, Seen: v.readSeen("seen"),
 	}
 	result, err := c.Refund(ctx, request, v.Respond)
 	if err == nil && result.Outcome == payments.RefundExists && result.Movement.Status == payments.Failed {
@@ -176,36 +142,18 @@ func (c *Console) refund(v *visit) error {
 	if err != nil {
 		return err
 	}
-	c.invalidateSnapshot()
 	c.Log.InfoContext(ctx, "refunded from the console", "operator", v.person, "order_id", order.ID, "refund_id", form.ID,
 		"amount", amount.Amount, "currency", amount.Currency, "outcome", result.Outcome)
 	if slices.Contains([]guard.Outcome{
 		guard.Completed, guard.Replay, guard.Conflict, guard.Gone, payments.LeftInDoubt, payments.RefundExists,
 	}, result.Outcome) {
-		// The order's page shows the refund's status, even while it is in doubt.
-		v.redirect(refundedURL(order, form.ID))
-		return nil
+		return v.redirectWithNotice("", refundedURL(order, form.ID)) // That page says where the refund stands.
 	}
-	name := "refund_refused." + string(result.Outcome)
-	if _, known := texts[name]; !known {
-		name = "refund_refused"
-	}
-	form.Problem = v.text(name)
-	form.Amount, _ = amount.Decimal()
-	return v.orderPage(http.StatusConflict, order, form)
+	return v.finishForm(string(result.Outcome), orderURL(order.Merchant, order.ID))
 }
 
 func refundedURL(order operator.Order, refundID string) string {
 	return orderURL(order.Merchant, order.ID) + "&refund=" + url.QueryEscape(refundID)
-}
-
-func chargeOf(order operator.Order, id string) operator.Movement {
-	for _, charge := range order.Charges {
-		if charge.ChargeID == id {
-			return charge
-		}
-	}
-	return operator.Movement{}
 }
 
 // chooseRefundID returns the refund ID to use for a submitted form.

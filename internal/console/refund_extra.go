@@ -13,28 +13,27 @@ import (
 type extraBody struct {
 	caseCard
 
-	Amount           int64
 	TradeNo, Arrival string
 }
 
 // findCase returns the case that a link or form names.
-func (v *visit) findCase(text string) (operator.Case, error) {
-	id, err := strconv.ParseInt(text, 10, 64)
+func (v *visit) findCase() (operator.Case, error) {
+	id, err := strconv.ParseInt(v.form.Get("case"), 10, 64)
 	if err != nil || id < 1 {
-		return operator.Case{}, rejection{http.StatusBadRequest, "error.bad_form"}
+		return operator.Case{}, errBadForm
 	}
 	found, err := v.desk.Cases(v.r.Context(), operator.CaseFilter{ID: id, Limit: 1})
 	if err != nil {
 		return operator.Case{}, err
 	}
 	if len(found) == 0 || !found[0].Known {
-		return operator.Case{}, rejection{http.StatusNotFound, "done.case_gone"}
+		return operator.Case{}, rejection{http.StatusNotFound, "refused.case_gone"}
 	}
 	return found[0], nil
 }
 
 func (c *Console) confirmExtraRefund(v *visit) error {
-	one, err := v.findCase(v.r.URL.Query().Get("case"))
+	one, err := v.findCase()
 	if err != nil {
 		return err
 	}
@@ -43,39 +42,33 @@ func (c *Console) confirmExtraRefund(v *visit) error {
 		v.redirect(orderURL(one.Merchant, one.OrderID))
 		return nil
 	}
-	body.Amount = one.State.Owed
 	body.TradeNo, _ = one.Detail["trade_no"].(string)
-	return v.render(http.StatusOK, "refund_extra", v.text("extra_confirm_title", v.locale().Money(body.Amount, one.Currency)), body)
+	return v.render(http.StatusOK, "refund_extra", v.text("extra_confirm_title", v.locale().Money(one.State.Owed, one.Currency)), body)
 }
 
 // refundExtra queues the confirmed refund and sends it. If sending fails here, the reconciler sends it later.
 func (c *Console) refundExtra(v *visit) error {
 	ctx := v.r.Context()
-	one, err := v.findCase(v.form.Get("case"))
+	one, err := v.findCase()
 	if err != nil {
 		return err
 	}
-	returned, err := strconv.ParseInt(v.form.Get("returned"), 10, 64)
-	if err != nil {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
+	back := orderURL(one.Merchant, one.OrderID)
+	if one.State == nil || one.Describe(v.locale()).RulesOutExtraRefund { // Its page would not offer this any more.
+		return v.finishForm("changed", back)
 	}
-	if one.Describe(v.locale()).RulesOutExtraRefund { // The page is outdated, and the buyer may have been repaid since.
-		return v.redirectWithNotice("extra_at_provider", orderURL(one.Merchant, one.OrderID))
-	}
-	outcome, refundID, err := c.desk.RefundExtra(ctx, one, returned, v.person)
+	outcome, refundID, err := v.expectSeen().RefundExtra(ctx, one, one.State.Returned, v.person)
 	if err != nil {
 		return err
 	}
-	c.Log.InfoContext(ctx, "refund of an extra payment requested", "operator", v.person, "case_id", one.ID, "refund_id", refundID, "outcome", outcome)
 	if outcome != operator.ExtraQueued {
-		return v.redirectWithNotice("extra_"+outcome, orderURL(one.Merchant, one.OrderID))
+		return v.finishForm(outcome, back)
 	}
+	c.Log.InfoContext(ctx, "refund of an extra payment requested", "operator", v.person, "refund_id", refundID)
 	if _, _, err := c.Reconciler.Ask(ctx, one.Merchant, refundID); err != nil {
 		c.Log.WarnContext(ctx, "could not send a refund, the reconciler will", "refund_id", refundID, "error", err)
 	}
-	c.invalidateSnapshot()
-	v.redirect(refundedURL(operator.Order{Merchant: one.Merchant, ID: one.OrderID}, refundID))
-	return nil
+	return v.redirectWithNotice("", refundedURL(operator.Order{Merchant: one.Merchant, ID: one.OrderID}, refundID))
 }
 
 // warnOfCases returns the refund form's warnings about the order's open cases and automatic refunds. The form refunds
@@ -95,7 +88,7 @@ func (v *visit) warnOfCases(order operator.Order) []string {
 		advice := one.Describe(v.locale())
 		switch {
 		case one.Kind == "second_payment", one.Kind == "paid_twice", one.State != nil && one.State.Extra != "":
-			paid := chargeOf(order, orEmpty(order.PaidChargeID))
+			paid := order.FindAccount(orEmpty(order.PaidChargeID))
 			warning = v.text("refund_warn_extra", casetext.ProviderName(v.locale(), paid.Provider))
 		case one.Kind == "unexpected_fee": // This case does not concern the buyer's money.
 		case !advisesRefund(one, advice.Action), one.State != nil && one.State.AfterLoss:

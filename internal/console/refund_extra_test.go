@@ -89,7 +89,7 @@ func TestACaseRefundsItsExtraPaymentOnce(t *testing.T) {
 	}
 	page = ann.submit(confirm, "/console/refund-extra", nil)
 	require.Equal(t, "2c2p 1050", h.refundsAtProviders())
-	require.Contains(t, page.text(), "The case is closed already.")
+	require.Contains(t, page.text(), "This concerns only the extra payment. ¥10.50 was refunded.")
 	require.Contains(t, page.text(), "ann asked for a refund of the extra payment of ¥10.50.")
 	require.NotContains(t, page.text(), warning)
 	require.Equal(t, "paid 0", h.one(`SELECT status || ' ' || refunded FROM payments.orders`))
@@ -146,7 +146,8 @@ func TestTheButtonGoesAfterAFinalRejection(t *testing.T) {
 	}
 
 	// A colleague still has the confirmation open, and the buyer may have been repaid by now.
-	require.Contains(t, ann.submit(confirm, "/console/refund-extra", nil).text(), "Nothing was refunded")
+	h.exec(forgetForms)
+	require.Contains(t, ann.submit(confirm, "/console/refund-extra", nil).text(), "Nothing was sent")
 	require.Empty(t, h.refundsAtProviders())
 }
 
@@ -161,7 +162,7 @@ func TestAdviceFollowsARefundOfTheFirstPayment(t *testing.T) {
 	for _, path := range []string{"", "/cases", "/order?id=order-1", h.extraRefundPath()} {
 		require.Contains(t, ann.get("/console"+path).text(), advice, path)
 	}
-	require.Contains(t, ann.submit(stale, "/console/refund-extra", nil).text(), "Nothing was refunded")
+	require.Contains(t, ann.submit(stale, "/console/refund-extra", nil).text(), "Nothing was sent")
 	require.Equal(t, "alipay 1050", h.refundsAtProviders())
 	ann.submit(ann.get("/console"+h.extraRefundPath()), "/console/refund-extra", nil)
 	require.Equal(t, "alipay 1050, 2c2p 1050", h.refundsAtProviders(), "the operator has read the warning")
@@ -176,11 +177,11 @@ func TestTheButtonRefundsNoOtherPayment(t *testing.T) {
 	_, err := h.conn.Exec(t.Context(), `SELECT payments.open_case('shop', 'paid_after_close', 'order-1', $1, 'own', '{}')`,
 		h.one(`SELECT paid_charge_id FROM payments.orders`))
 	require.NoError(t, err)
-	require.Contains(t, ann.submit(confirm, "/console/refund-extra", url.Values{"case": {h.findCase("paid_after_close")}}).text(), "This case has no extra payment.")
+	require.Contains(t, ann.submit(confirm, "/console/refund-extra", url.Values{"case": {h.findCase("paid_after_close")}}).text(), "Nothing was sent")
 	require.Equal(t, http.StatusNotFound, ann.submit(confirm, "/console/refund-extra", url.Values{"case": {"9"}}).status)
 	_, err = h.conn.Exec(t.Context(), `SELECT payments.open_recovery(now())`)
 	require.NoError(t, err)
-	require.Contains(t, ann.submit(confirm, "/console/refund-extra", nil).text(), "Nothing was refunded: the database may have lost")
+	require.Contains(t, ann.submit(confirm, "/console/refund-extra", nil).text(), "Nothing was sent or recorded: the database may have lost")
 	require.Empty(t, h.refundsAtProviders())
 }
 

@@ -84,10 +84,9 @@ func TestTwoOperatorsDoNotMakeTheSameRefund(t *testing.T) {
 	otherConfirm := ann.fill(otherOrder, "2")
 	ann.submit(ann.fill(order, "2"), "/console/refund", nil)
 
-	const stale = "this order's refunds have changed since you opened the form"
+	const stale = orderChanged
 	require.Contains(t, ann.fill(otherOrder, "2").text(), stale)
 	refused := ann.submit(otherConfirm, "/console/refund", nil)
-	require.Equal(t, http.StatusConflict, refused.status)
 	require.Contains(t, refused.text(), stale)
 	require.Equal(t, "1 200", h.refunds())
 
@@ -149,14 +148,6 @@ func TestRefundOnce(t *testing.T) {
 	for range 5 {
 		clicks.Go(func() {
 			page := ann.submit(confirm, "/console/refund", nil)
-			for range 20 {
-				// A busy server sheds load, and a click waits only a second behind another one.
-				isOrderBusy := strings.Contains(page.text(), "Others are working on this order")
-				if page.status != http.StatusServiceUnavailable && !isOrderBusy {
-					break
-				}
-				page = ann.submit(confirm, "/console/refund", nil)
-			}
 			require.Equal(t, http.StatusOK, page.status, page.text())
 			require.Contains(t, page.path, "/console/order?id=order-1&merchant=shop&refund=rf_")
 		})
@@ -167,7 +158,7 @@ func TestRefundOnce(t *testing.T) {
 	require.Contains(t, done.text(), "¥2.00 was refunded. The buyer has it at once in the Alipay balance")
 	require.Contains(t, done.text(), "; ¥2.00 of it was refunded.")
 	require.Contains(t, done.text(), "ann asked for a refund of ¥2.00: broken.")
-	require.Contains(t, ann.fill(order, "3").path, "&refund=rf_", "the way back, and the form once more")
+	require.Contains(t, ann.fill(order, "2").path, "&refund=rf_", "the way back, and the form once more")
 	_, err := h.conn.Exec(t.Context(), `DELETE FROM guard.idempotency_keys`)
 	require.NoError(t, err)
 	ann.submit(confirm, "/console/refund", nil)
@@ -179,8 +170,7 @@ func TestRefundOnce(t *testing.T) {
 	require.Equal(t, "2 1050", h.refunds())
 }
 
-// If the provider's response is lost, the page says so, and resubmitting the form queries
-// the refund instead of refunding again.
+// If the provider's response is lost, the page says so, and a status query finds the refund.
 func TestRefundInDoubt(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
@@ -191,7 +181,7 @@ func TestRefundInDoubt(t *testing.T) {
 	page := ann.submit(confirm, "/console/refund", nil)
 	require.Contains(t, page.text(), "Alipay has not confirmed it yet. Do not refund again")
 	require.Contains(t, page.text(), "Ask Alipay now")
-	page = ann.submit(confirm, "/console/refund", nil)
+	page = ann.submit(ann.submit(confirm, "/console/refund", nil), "/console/ask", nil)
 	require.Contains(t, page.text(), "¥2.00 was refunded.")
 	require.Equal(t, "1 200", h.refunds())
 	require.Len(t, h.simulator.Ledger(), 2, "one payment and one refund")
@@ -223,10 +213,9 @@ func TestRefundIsRejected(t *testing.T) {
 	require.Equal(t, http.StatusNotFound, ann.submit(confirm, "/console/refund", url.Values{"order": {"none"}}).status)
 	require.Equal(t, http.StatusForbidden, ann.submit(confirm, "/console/refund", url.Values{"form_token": {"of another site"}}).status)
 	require.Equal(t, http.StatusCreated, h.post("/v1/refunds", "meanwhile", `{"order_id":"order-1","amount":100}`))
-	page := ann.submit(confirm, "/console/refund", url.Values{"left": {"950"}})
-	require.Equal(t, http.StatusConflict, page.status)
-	require.Contains(t, page.text(), "This is more than what is left of the payment.")
-	require.Contains(t, page.body, `name="amount" value="10.50"`)
+	for _, form := range []url.Values{nil, {"seen": {""}, "amount": {"1.00"}}} {
+		require.Contains(t, ann.submit(confirm, "/console/refund", form).text(), orderChanged)
+	}
 	require.Equal(t, "1 100", h.refunds())
 }
 

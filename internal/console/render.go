@@ -106,7 +106,7 @@ func functions(l i18n.Language, assets map[string]asset) template.FuncMap {
 		"hideQuery": hideQuery,
 		"keyURLOf":  func(scope, key *string) string { return keyURL(*scope, *key) },
 		"nowOf":     func(key *operator.Key) time.Time { return key.CreatedAt.Add(key.Age) },
-		"movements": movements,
+		"qualify":   qualifyState,
 		"compared":  displayCompared,
 		"figures":   displayFigures,
 		"row":       func(it any, now time.Time) map[string]any { return map[string]any{"It": it, "Now": now} },
@@ -152,22 +152,38 @@ var menu = map[string][]menuItem{
 type movementOf struct {
 	operator.Movement
 
-	Kind, Merchant string
+	Kind string
 }
 
-// movements lists the charges, refunds and disputes of an order.
-func movements(order operator.Order) []movementOf {
-	var all []movementOf
-	for _, m := range append(slices.Clone(order.Charges), order.Refunds...) {
-		kind := "charge"
-		if m.RefundID != "" {
-			kind = "refund"
+// State names the text of the movement's state.
+func (m movementOf) State() string {
+	switch {
+	case orEmpty(m.FailureCode) == casetext.Replaced:
+		return "closed"
+	case m.Submitted && m.Status == "pending":
+		return "submitted"
+	case m.IsQueued():
+		return "queued"
+	}
+	return qualifyState(m.Kind, m.Status)
+}
+
+// qualifyState returns the name of a state's text for one kind, such as a refund, if that kind has a text of its own.
+func qualifyState(kind, state string) string {
+	if _, ok := texts["state."+kind+"_"+state]; ok {
+		return kind + "_" + state
+	}
+	return state
+}
+
+// listMovements lists the charges, refunds and disputes of an order, the oldest first.
+func listMovements(order operator.Order) (all []movementOf) {
+	for i, movements := range [][]operator.Movement{order.Charges, order.Refunds, order.Disputes} {
+		for _, m := range movements {
+			all = append(all, movementOf{m, []string{"charge", "refund", "dispute"}[i]})
 		}
-		all = append(all, movementOf{m, kind, order.Merchant})
 	}
-	for _, m := range order.Disputes {
-		all = append(all, movementOf{m, "dispute", order.Merchant})
-	}
+	slices.SortStableFunc(all, func(a, b movementOf) int { return a.CreatedAt.Compare(b.CreatedAt) })
 	return all
 }
 

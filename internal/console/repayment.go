@@ -3,9 +3,6 @@ package console
 import (
 	"maps"
 	"net/http"
-	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -29,37 +26,24 @@ type repaymentBody struct {
 	Amount money.Money
 	// Pending is the amount of the payment's refunds that may still succeed.
 	Pending int64
-	// Reversals is how many repayments with the form's reference have been reversed.
-	Reversals int
 	// Account is that of the repaid payment.
 	Account operator.Account
 }
 
-// readReversals returns the Reversals of the confirmation page that was submitted.
-func (v *visit) readReversals() *int {
-	count, _ := strconv.ParseUint(v.form.Get("reversals"), 10, 16) // An older page has none.
-	return new(int(count))
-}
-
-// recordRepayment asks for confirmation, and then stores the repayment as a refund of the order. Submitting the form
-// twice is harmless, because an order can have only one standing repayment with a given reference.
+// recordRepayment asks for confirmation, and then stores the repayment as a refund of the order.
 func (c *Console) recordRepayment(v *visit) error {
-	ctx, orderID := v.r.Context(), v.form.Get("order")
+	order, err := v.findOrder()
+	if err != nil {
+		return err
+	}
 	form := repaymentForm{
-		Amount: v.form.Get("amount"), Reference: strings.TrimSpace(v.form.Get("reference")), Reason: strings.TrimSpace(v.form.Get("reason")),
+		Amount: v.form.Get("amount"), Reference: strings.TrimSpace(v.form.Get("reference")), Reason: v.readReason(),
 		ChargeID: v.form.Get("charge"),
 	}
-	if orderID == "" || !storable(orderID+form.Amount+form.Reference+form.Reason+form.ChargeID) {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
-	}
-	order, err := c.desk.Order(ctx, v.merchant(), orderID)
-	if err != nil {
-		return v.failOrderLookup(orderID, err)
-	}
-	refuse := func(status int, problem string) error {
+	refuse := func(status int, problem string) error { // The transfer has been made, so keep what was typed.
 		form.Problem = problem
 		v.repayment = form
-		return v.orderPage(status, order, newRefundForm(order))
+		return v.orderPage(status, order, newRefundForm())
 	}
 	amount, err := readAmount(form.Amount, order.Currency)
 	switch {
@@ -67,90 +51,58 @@ func (c *Console) recordRepayment(v *visit) error {
 		return refuse(http.StatusUnprocessableEntity, v.text("refund_unclear"))
 	case form.Reference == "" || utf8.RuneCountInString(form.Reference) > operator.MaxRepaymentReference:
 		return refuse(http.StatusUnprocessableEntity, v.text("repayment_need_reference", operator.MaxRepaymentReference))
-	case form.Reason == "" || utf8.RuneCountInString(form.Reason) > 1000:
+	case !isReason(form.Reason):
 		return refuse(http.StatusUnprocessableEntity, v.text("end_need_reason"))
 	}
-	repayment := operator.Repayment{
-		Reference: form.Reference, Amount: amount.Amount, Actor: v.person, Reason: form.Reason, Reversals: v.readReversals(),
-		ChargeID: form.ChargeID,
+	record, isConfirmed := v.expectSeen().CheckRepayment, !v.reads() && v.form.Has("confirmed")
+	if isConfirmed {
+		record = v.expectSeen().RecordRepayment
 	}
-	if v.form.Get("confirmed") == "" {
-		body := repaymentBody{Order: order, Form: form, Amount: amount, Reversals: order.CountReversals(form.Reference)}
-		repayment.Reversals = &body.Reversals
-		result, err := c.desk.CheckRepayment(ctx, order, repayment)
-		if err != nil {
-			return err
-		} else if !result.IsRecorded() {
-			return refuse(http.StatusConflict, v.text("repayment_refused."+result.Outcome))
-		}
-		body.Pending, body.Account = result.Pending, order.FindAccount(result.ChargeID)
-		return v.render(http.StatusOK, "repayment", v.text("repayment_confirm_title", amount.String()), body)
+	result, err := record(v.r.Context(), order, operator.Repayment{
+		Reference: form.Reference, Amount: amount.Amount, Actor: v.person, Reason: form.Reason, ChargeID: form.ChargeID,
+		Reversals: new(order.CountReversals(form.Reference)),
+	})
+	switch {
+	case err != nil:
+		return err
+	case !result.IsRecorded():
+		return refuse(http.StatusConflict, v.text("repayment_refused."+result.Outcome))
+	case !isConfirmed:
+		return v.render(http.StatusOK, "repayment", v.text("repayment_confirm_title", amount.String()), repaymentBody{
+			Order: order, Form: form, Amount: amount, Pending: result.Pending, Account: order.FindAccount(result.ChargeID),
+		})
 	}
-	result, err := c.desk.RecordRepayment(ctx, order, repayment)
+	c.Log.InfoContext(v.r.Context(), "repayment recorded by an operator", "operator", v.person, "order_id", order.ID,
+		"refund_id", result.RefundID, "amount", amount.Amount, "currency", amount.Currency, "outcome", result.Outcome)
+	return v.redirectWithNotice("", refundedURL(order, result.RefundID))
+}
+
+// reverseRepayment asks for a reason, and then marks a recorded repayment as not received by the buyer.
+func (c *Console) reverseRepayment(v *visit) error {
+	order, err := v.findOrder()
 	if err != nil {
 		return err
 	}
-	c.Log.InfoContext(ctx, "repayment recorded by an operator", "operator", v.person, "order_id", order.ID, "refund_id", result.RefundID,
-		"amount", amount.Amount, "currency", amount.Currency, "outcome", result.Outcome)
-	if !result.IsRecorded() {
-		return refuse(http.StatusConflict, v.text("repayment_refused."+result.Outcome))
+	body := repaymentBody{Order: order, Form: repaymentForm{Reference: v.form.Get("reference"), Reason: v.readReason()}}
+	for _, refund := range order.Refunds { // A reference may have been corrected, so the newest record counts.
+		if refund.Origin == operator.OriginManual && orEmpty(refund.TradeNo) == body.Form.Reference {
+			body.Amount = money.Money{Amount: refund.Amount, Currency: refund.Currency}
+		}
 	}
-	c.invalidateSnapshot()
-	v.redirect(refundedURL(order, result.RefundID))
-	return nil
-}
-
-// findRepayment calls the given function with the recorded repayment that a link or form names.
-func (c *Console) findRepayment(v *visit, fields url.Values, do func(repaymentBody) error) error {
-	orderID, reference := fields.Get("order"), fields.Get("reference")
-	if orderID == "" || !storable(orderID+reference+fields.Get("reason")) {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
+	switch {
+	case body.Amount.Amount == 0:
+		return errNotFound
+	case v.reads():
+		return v.render(http.StatusOK, "repayment_reverse", v.text("repayment_reverse_title", body.Amount.String()), body)
+	case !isReason(body.Form.Reason):
+		return errNeedReason
 	}
-	order, err := c.desk.Order(v.r.Context(), v.merchant(), orderID)
+	result, err := v.expectSeen().ReverseRepayment(v.r.Context(), order,
+		operator.Repayment{Reference: body.Form.Reference, Actor: v.person, Reason: body.Form.Reason})
 	if err != nil {
-		return v.failOrderLookup(orderID, err)
+		return err
 	}
-	for at, refund := range slices.Backward(order.Refunds) {
-		if refund.Origin == operator.OriginManual && orEmpty(refund.TradeNo) == reference {
-			form := repaymentForm{Reference: reference, Reason: strings.TrimSpace(fields.Get("reason"))}
-			earlier := operator.Order{Refunds: order.Refunds[:at]}.CountReversals(reference)
-			return do(repaymentBody{
-				Order: order, Form: form, Amount: money.Money{Amount: refund.Amount, Currency: refund.Currency},
-				Reversals: earlier,
-			})
-		}
-	}
-	return rejection{http.StatusNotFound, "error.not_found"}
-}
-
-func (v *visit) renderReversal(status int, body repaymentBody) error {
-	return v.render(status, "repayment_reverse", v.text("repayment_reverse_title", body.Amount.String()), body)
-}
-
-// confirmReversal shows the page on which an operator gives the reason for undoing the record of a repayment.
-func (c *Console) confirmReversal(v *visit) error {
-	return c.findRepayment(v, v.r.URL.Query(), func(body repaymentBody) error { return v.renderReversal(http.StatusOK, body) })
-}
-
-// reverseRepayment marks a recorded repayment as not received by the buyer. Submitting the form twice is harmless.
-func (c *Console) reverseRepayment(v *visit) error {
-	return c.findRepayment(v, v.form, func(body repaymentBody) error {
-		ctx, form := v.r.Context(), body.Form
-		if form.Reason == "" || utf8.RuneCountInString(form.Reason) > 1000 {
-			body.Form.Problem = v.text("end_need_reason")
-			return v.renderReversal(http.StatusUnprocessableEntity, body)
-		}
-		result, err := c.desk.ReverseRepayment(ctx, body.Order, operator.Repayment{
-			Reference: form.Reference, Actor: v.person, Reason: form.Reason, Reversals: v.readReversals(),
-		})
-		if err != nil {
-			return err
-		}
-		c.Log.InfoContext(ctx, "repayment reversed by an operator", "operator", v.person, "order_id", body.Order.ID, "refund_id", result.RefundID,
-			"outcome", result.Outcome)
-		c.invalidateSnapshot()
-		return v.redirectWithNotice("repayment_reversed", orderURL(body.Order.Merchant, body.Order.ID))
-	})
+	return v.finishForm("reversal_"+result.Outcome, orderURL(order.Merchant, order.ID))
 }
 
 func init() { maps.Copy(texts, repaymentTexts) }
@@ -201,9 +153,13 @@ var repaymentTexts = map[string]i18n.Text{
 		"Do this if the record was a mistake, or if the transfer came back. The amount can then be refunded again, your shop is notified, and a case opens. No money moves.",
 		"适用于登记有误或转账被退回的情况。撤销后，该金额可以重新退款，系统会通知商家并生成待处理事项。不会发生资金变动。",
 	},
-	"repayment_reverse":       {"Reverse the repayment", "撤销线下退款"},
-	"done.repayment_reversed": {"The repayment is reversed.", "已撤销线下退款。"},
+	"repayment_reverse":      {"Reverse the repayment", "撤销线下退款"},
+	"done.reversal_recorded": {"The repayment is reversed.", "已撤销线下退款。"},
 
+	"repayment_refused.changed": {
+		"Nothing was recorded: the order has changed since you opened the page. Check whether it has this transfer already.",
+		"未登记：打开页面后，该订单已有变化。请先确认这笔转账是否已登记。",
+	},
 	"repayment_refused.order_not_paid":  {"Nothing was recorded: the order is not paid.", "未登记：订单尚未支付。"},
 	"repayment_refused.reference_used":  {"Nothing was recorded: this order has another repayment with that reference. To correct it, reverse it first.", "未登记：该订单已有另一笔线下退款使用此凭证号。如需更正，请先撤销。"},
 	"repayment_refused.exceeds_payment": {"Nothing was recorded: this is more than the buyer paid.", "未登记：金额超过了买家的付款。"},

@@ -13,9 +13,9 @@ func TestARepaymentIsRecordedOnceAndLimitsRefunds(t *testing.T) {
 	h := setup(t)
 	ann := h.ann()
 	require.Equal(t, http.StatusCreated, h.charge("wallet", "order-1"))
-	order := ann.submit(ann.get("/console/order?id=order-1"), "/console/ask", url.Values{"charge": {h.one(`SELECT movement_id FROM payments.movements`)}})
+	ann.submit(ann.get("/console/order?id=order-1"), "/console/ask", url.Values{"charge": {h.one(`SELECT movement_id FROM payments.movements`)}})
 	enter := func(amount, reference string) answered {
-		return ann.submit(order, "/console/repayment", url.Values{"amount": {amount}, "reference": {reference}, "reason": {"card closed"}})
+		return ann.submit(ann.get(orderPage), "/console/repayment", url.Values{"amount": {amount}, "reference": {reference}, "reason": {"card closed"}})
 	}
 	record := func(amount, reference string) answered {
 		return ann.submit(enter(amount, reference), "/console/repayment", nil)
@@ -50,16 +50,20 @@ func TestARepaymentIsRecordedOnceAndLimitsRefunds(t *testing.T) {
 	require.Empty(t, h.refundsAtProviders())
 }
 
+// forgetForms lets the stored forms expire, so that a repeat reaches its SQL function.
+const forgetForms = `DELETE FROM guard.idempotency_keys WHERE scope = 'console/form'`
+
 func TestAMistypedRepaymentIsCorrectedUnderItsReference(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
 	ann := h.ann()
 	require.Equal(t, http.StatusCreated, h.charge("wallet", "order-1"))
 	charge := url.Values{"charge": {h.one(`SELECT movement_id FROM payments.movements`)}}
-	order := ann.submit(ann.get("/console/order?id=order-1"), "/console/ask", charge)
+	ann.submit(ann.get("/console/order?id=order-1"), "/console/ask", charge)
 	const record, reverse = "/console/repayment", "/console/reverse-repayment"
 	enter := func(amount string) answered {
-		return ann.submit(order, record, url.Values{"amount": {amount}, "reference": {"TR-1"}, "reason": {"sent " + amount}})
+		return ann.submit(ann.get(orderPage), record,
+			url.Values{"amount": {amount}, "reference": {"TR-1"}, "reason": {"sent " + amount}})
 	}
 	askReversal := func() answered { return ann.get(reverse + "?order=order-1&reference=TR-1") }
 	expect := func(refundedAndCases string) {
@@ -74,11 +78,13 @@ func TestAMistypedRepaymentIsCorrectedUnderItsReference(t *testing.T) {
 	page := ann.submit(reversal, reverse, why).text()
 	require.Contains(t, page, "reversed the record of a repayment of ¥10.00")
 	require.NotContains(t, page, "promised")
+	h.exec(forgetForms)
 	ann.submit(mistake, record, nil) // An old page does not undo the reversal.
 	expect("0 1")
 
 	ann.submit(enter("1"), record, nil)
 	expect("100 0")
+	h.exec(forgetForms)
 	ann.submit(reversal, reverse, why) // Nor does it undo the correction.
 	expect("100 0")
 

@@ -18,9 +18,8 @@ type searchBody struct {
 	Orders []operator.Found
 	Keys   []operator.Key
 	Now    time.Time
-	// Partial means that the text matched only the start of an ID. Cut means that the list reached its limit, so there
-	// may be more matches.
-	Partial, Cut bool
+	// Partial means that the text matched only the start of an ID. Part means that only a part of the text matched.
+	Partial, Part bool
 	// IsAmount means that the text can be read as an amount.
 	IsAmount bool
 	// Indexed is the time up to which metadata has been indexed for searching. It is zero until the index has been
@@ -48,19 +47,19 @@ func (c *Console) search(v *visit) error {
 		body.Problem, body.Text = v.text("search_too_long"), ""
 		return v.render(http.StatusUnprocessableEntity, "search", v.text("search"), body)
 	}
-	found, keys, err := c.desk.Find(v.r.Context(), body.Text, maxListed)
+	found, keys, err := c.desk.Find(v.r.Context(), body.Text, v.readLimit()+1)
 	if err != nil {
 		return err
 	}
-	for _, one := range found {
+	for _, one := range keepFirst(v, found) {
 		if !slices.ContainsFunc(body.Orders, func(o operator.Found) bool { return o.OrderID == one.OrderID && orEmpty(o.Scope) == orEmpty(one.Scope) }) {
 			body.Orders = append(body.Orders, one)
 		}
 	}
-	body.Partial, body.Cut = len(found) > 0 && found[0].Partial, len(found) == maxListed
+	body.Partial, body.Part = len(found) > 0 && found[0].Partial, len(found) > 0 && found[0].Part != ""
 	bound, ok := readBound(body.Text)
 	body.IsAmount = ok && bound > 0
-	if len(body.Orders) == 1 && !body.Partial { // a partial match may be another buyer's order
+	if len(body.Orders) == 1 && !body.Partial && !body.Part { // any other match may be another buyer's order
 		to := orderURL(orEmpty(found[0].Scope), found[0].OrderID)
 		if found[0].Kind == "case" { // the case has no known order
 			to = Root + "/cases#case-" + found[0].ID
@@ -68,12 +67,12 @@ func (c *Console) search(v *visit) error {
 		v.redirect(to)
 		return nil
 	}
-	if len(body.Orders) == 0 && len(keys) == 1 {
+	if len(body.Orders) == 0 && len(keys) == 1 && strings.HasPrefix(keys[0].Key, body.Text) {
 		v.redirect(keyURL(keys[0].Scope, keys[0].Key))
 		return nil
 	}
 	if len(body.Orders) == 0 || body.Partial { // keys are listed only if no order matches exactly
-		body.Keys = keys
+		body.Keys = keepFirst(v, keys)
 	}
 	if len(body.Orders) == 0 {
 		summaries, err := c.desk.Summaries(v.r.Context(), "", nil)

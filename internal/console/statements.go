@@ -9,9 +9,9 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
-	"unicode/utf8"
+
+	"github.com/gorilla/mux"
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/i18n"
@@ -29,8 +29,8 @@ type statementsBody struct {
 	// Problem says why a change was refused.
 	Problem string
 	Imports []reconciliation.ImportInfo
-	// MoreImports means that there are more imports than Imports lists.
-	MoreImports bool
+	// Months are the page's month and those around it.
+	Months []reconciliation.Month
 	// Uploads lists the provider accounts that a statement can be uploaded to.
 	Uploads []*reconciliation.Books
 }
@@ -92,7 +92,7 @@ func displayCompared(d reconciliation.Difference) []string {
 }
 
 func (c *Console) statements(v *visit) error {
-	return c.showStatements(v, v.r.URL.Query(), http.StatusOK, "")
+	return c.showStatements(v, v.form, http.StatusOK, "")
 }
 
 func (c *Console) showStatements(v *visit, query url.Values, status int, problem string) error {
@@ -100,13 +100,13 @@ func (c *Console) showStatements(v *visit, query url.Values, status int, problem
 	recent := statements.MonthOf(clock.Now().In(v.zone).AddDate(0, 0, -1))
 	period, err := statements.ParsePeriod(cmp.Or(query.Get("day"), query.Get("month"), recent.String()))
 	books := reconciliation.Books{DB: c.Pool, Account: query.Get("merchant")}
-	if err != nil || !utf8.ValidString(books.Account) || strings.ContainsRune(books.Account, 0) {
-		return rejection{http.StatusNotFound, "error.not_found"}
+	if err != nil || !storable(books.Account) {
+		return errNotFound
 	}
 	if query.Get("format") == "csv" {
 		return downloadStatements(v, &books, period, query.Has("log"))
 	}
-	report, err := books.Report(ctx, period, maxListed)
+	report, err := books.Report(ctx, period, v.readLimit()+1)
 	if err != nil {
 		return err
 	}
@@ -114,10 +114,23 @@ func (c *Console) showStatements(v *visit, query url.Values, status int, problem
 	if err != nil {
 		return err
 	}
-	return v.render(status, "statements", v.text("statements"), statementsBody{
+	report.Differences = keepFirst(v, report.Differences)
+	for _, account := range report.Accounts {
+		account.Transit = keepFirst(v, account.Transit)
+	}
+	body := statementsBody{
 		Report: report, Locale: v.locale(), Problem: problem, Merchant: books.Account,
-		Imports: imports[:min(len(imports), maxListed)], MoreImports: len(imports) > maxListed, Uploads: c.uploadAccounts(),
-	})
+		Imports: keepFirst(v, imports), Uploads: c.uploadAccounts(),
+	}
+	for _, offset := range []int{-3, -2, -1, 0, 1} { // A late statement usually changes the month before it.
+		first := statements.MonthOf(period.First).First.AddDate(0, offset, 0)
+		month, err := books.DescribeMonth(ctx, statements.MonthOf(first))
+		if err != nil {
+			return err
+		}
+		body.Months = append(body.Months, month)
+	}
+	return v.render(status, "statements", v.text("statements"), body)
 }
 
 func downloadStatements(v *visit, books *reconciliation.Books, period statements.Period, movements bool) error {
@@ -148,8 +161,7 @@ func (c *Console) uploadAccounts() []*reconciliation.Books {
 
 // confirmUndo shows the details of an import and asks for confirmation before it is undone.
 func (c *Console) confirmUndo(v *visit) error {
-	query := v.r.URL.Query()
-	period, err := statements.ParsePeriod(query.Get("month"))
+	period, err := statements.ParsePeriod(v.form.Get("month"))
 	if err != nil {
 		return c.statements(v)
 	}
@@ -158,12 +170,12 @@ func (c *Console) confirmUndo(v *visit) error {
 		return err
 	}
 	for _, i := range imports {
-		if strconv.FormatInt(i.ID, 10) == query.Get("import") && i.Status == "active" {
+		if strconv.FormatInt(i.ID, 10) == v.form.Get("import") && i.Status == "active" {
 			return v.render(http.StatusOK, "statement_undo", v.text("statement_undo_ask", i.ID), struct {
 				reconciliation.ImportInfo
 				Period   statements.Period
 				Merchant string
-			}{i, period, query.Get("merchant")})
+			}{i, period, v.merchant()})
 		}
 	}
 	return c.statements(v)
@@ -172,40 +184,38 @@ func (c *Console) confirmUndo(v *visit) error {
 func (c *Console) undoStatement(v *visit) error {
 	id, err := strconv.ParseInt(v.form.Get("import"), 10, 64)
 	if err != nil {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
+		return errBadForm
 	}
 	books := reconciliation.Books{DB: c.Pool}
 	return c.finishStatementChange(v, books.Undo(v.r.Context(), id, v.person), "statement_undone")
 }
 
-func (c *Console) declareEmpty(v *visit) error {
-	books, err := v.findAccount()
+// changeMonth declares days of an account empty, signs its month off, or reopens that.
+func (c *Console) changeMonth(v *visit) error {
+	ctx, provider := v.r.Context(), v.form.Get("provider")
+	shown, err := statements.ParsePeriod(v.form.Get("month"))
 	if err != nil {
+		return errBadForm
+	}
+	seen := &reconciliation.Seen{Provider: provider, Period: shown, Version: v.form.Get("seen")}
+	books := &reconciliation.Books{DB: c.Pool, Account: v.form.Get("merchant"), Seen: seen}
+	switch mux.Vars(v.r)["form"] {
+	case "sign-off":
+		_, err = books.SignOff(ctx, provider, shown, v.person, v.readReason())
+		return c.finishStatementChange(v, err, "statement_signed_off")
+	case "reopen":
+		_, err = books.Reopen(ctx, provider, shown, v.person, v.readReason())
+		return c.finishStatementChange(v, err, "statement_reopened")
+	}
+	if books, err = v.findAccount(); err != nil {
 		return err
 	}
-	period, err := statements.ParsePeriod(v.form.Get("days"))
+	days, err := statements.ParsePeriod(v.form.Get("days"))
 	if err != nil {
 		return c.rejectStatementChange(v, err)
 	}
-	return c.finishStatementChange(v, books.DeclareEmpty(v.r.Context(), v.form.Get("provider"), period, v.person), "statement_empty")
-}
-
-func (c *Console) signOffMonth(v *visit) error { return c.recordSignOff(v, false) }
-
-func (c *Console) reopenMonth(v *visit) error { return c.recordSignOff(v, true) }
-
-func (c *Console) recordSignOff(v *visit, reopen bool) error {
-	books := reconciliation.Books{DB: c.Pool, Account: v.form.Get("merchant")}
-	month, err := statements.ParsePeriod(v.form.Get("month"))
-	if err != nil || !storable(books.Account) {
-		return rejection{http.StatusBadRequest, "error.bad_form"}
-	}
-	record, notice := books.SignOff, "statement_signed_off"
-	if reopen {
-		record, notice = books.Reopen, "statement_reopened"
-	}
-	_, err = record(v.r.Context(), v.form.Get("provider"), month, v.person, v.form.Get("reason"))
-	return c.finishStatementChange(v, err, notice)
+	books.Seen = seen
+	return c.finishStatementChange(v, books.DeclareEmpty(ctx, provider, days, v.person), "statement_empty")
 }
 
 // statementsQuery returns the URL parameters of the statements page from which the current form was submitted.

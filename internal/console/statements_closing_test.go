@@ -41,7 +41,7 @@ func TestTwoMonthsCloseOnAPhone(t *testing.T) {
 			signOff := func(name, transit string) {
 				require.Equal(t, transit, b.text(".transit summary"))
 				b.submit(".sign-off button")
-				require.NotEmpty(t, b.text(".signed-off"))
+				require.NotEmpty(t, b.text("h2 .signed-off"))
 				b.script(expand)
 				b.looksWell(name)
 				b.do(chromedp.EmulateViewport(390, 800))
@@ -66,7 +66,7 @@ func TestTwoMonthsCloseOnAPhone(t *testing.T) {
 			b.fill(".reopen input[name=reason]", "checked")
 			b.submit(".reopen button")
 			require.Contains(t, b.text(".account"), texts[3])
-			require.Empty(t, b.text(".signed-off"))
+			require.Empty(t, b.text("h2 .signed-off"))
 			b.quiet()
 		})
 	}

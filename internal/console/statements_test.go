@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/reconciliation"
-	"github.com/payonce/payonce/internal/statements"
 	"github.com/payonce/payonce/internal/testkit/statementtest"
 )
 
@@ -28,7 +27,9 @@ func (v *visitor) upload(token, content string) answered {
 	require.NoError(v.t, err)
 	_, err = io.WriteString(file, content)
 	require.NoError(v.t, errors.Join(err, form.Close()))
-	return v.send(http.MethodPost, "/console/statements", http.Header{"Content-Type": {form.FormDataContentType()}}, body.String())
+	header := v.header.Clone()
+	header.Set("Content-Type", form.FormDataContentType())
+	return v.send(http.MethodPost, "/console/statements", header, body.String())
 }
 
 func TestStatementsPage(t *testing.T) {
@@ -54,7 +55,7 @@ txn_1,2025-11-18 09:20:11,usd,100.00,3.20,charge,pi_1,<b>tea,ch_01a293889b817702
 		require.Contains(t, page.text(), want)
 	}
 	require.NotRegexp(t, "<b>tea|<i>report", page.body)
-	require.Contains(t, ann.upload(token, file).text(), "This file was imported before.")
+	require.Contains(t, ann.upload(token+"2", file).text(), "This file was imported before.")
 	require.Contains(t, ann.get("/console/cases").text(), "has a payment of US$100.00 that is not recorded here.")
 	require.Contains(t, ann.get("/console/statements?month=2025-11&format=csv").body, "2025-11,stripe,UTC,USD,total net,,,,,,96.80")
 	require.Contains(t, ann.get("/console/statements?month=2025-11&format=csv&log").body, "total,,,stripe,payment")
@@ -114,21 +115,11 @@ func TestAFeeCaseShowsBothFees(t *testing.T) {
 func TestStatementsPageShowsAdjustments(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
-	ann, s := h.ann(), statementtest.NewShop(t, h.db)
-	importBills := func(period statements.Period, trades, funds []statementtest.Line) {
-		for _, bill := range []string{statementtest.TradeBill("alipay", trades...), statementtest.FundsReport("alipay", funds...)} {
-			_, err := s.Books.ImportFile(t.Context(), reconciliation.File{Content: strings.NewReader(bill), Size: int64(len(bill)), Period: period})
-			require.NoError(t, err)
-		}
-	}
-	november := statements.MonthOf(statementtest.Noon)
-	trades, funds, late := statementtest.NovemberWithLateFee()
-	importBills(november, trades, funds)
-	_, err := s.Owner.SignOff(t.Context(), "", november, "Ann", "")
-	require.NoError(t, err)
-	require.NotContains(t, ann.get("/console/statements?month=2025-11").text(), "Adjustment")
+	ann := h.ann()
+	signOffNovember(ann)
+	require.NotContains(t, ann.get(novemberPage).text(), "Adjustment")
 
-	importBills(statements.OneDay(november.Last.AddDate(0, 0, 1)), []statementtest.Line{late}, nil)
+	importLateFee(ann)
 	for language, want := range map[string]string{
 		"en": "2025-11 has changed since it was signed off.* Signed Adjustment Now Less fees ¥0.60 ¥12.00 ¥12.60 Net change ¥99.40 -¥12.00 ¥87.40",
 		"zh": "2025-11 的数据在结账后发生了变化.* 结账时 调整 当前 减：手续费 ¥0.60 ¥12.00 ¥12.60 净变动 ¥99.40 -¥12.00 ¥87.40",

@@ -38,7 +38,6 @@ var (
 	// uploading allows only one upload at a time in this process, to limit memory use.
 	uploading sync.Mutex
 
-	errBadUpload   = rejection{http.StatusBadRequest, "error.bad_form"}
 	errLargeUpload = rejection{http.StatusRequestEntityTooLarge, "error.upload_size"}
 )
 
@@ -48,7 +47,7 @@ func (v *visit) parseForm() error {
 	if v.r.URL.Path != statementsPath && v.r.URL.Path != applyPath || !v.canWrite {
 		v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxForm)
 		if err := v.r.ParseForm(); err != nil {
-			return errBadUpload
+			return errBadForm
 		}
 		return nil
 	}
@@ -64,15 +63,15 @@ func (v *visit) parseForm() error {
 	}
 	var err error
 	if v.upload, err = v.r.MultipartReader(); err != nil {
-		return errBadUpload
+		return errBadForm
 	}
 	first, err := v.upload.NextPart()
 	if err != nil {
-		return errBadUpload
+		return errBadForm
 	}
 	token, err := io.ReadAll(io.LimitReader(first, maxForm))
 	if err != nil {
-		return errBadUpload
+		return errBadForm
 	}
 	v.r.PostForm = url.Values{first.FormName(): {string(token)}}
 	return nil
@@ -132,7 +131,7 @@ func (v *visit) readUpload() (name string, content []byte, err error) {
 			break
 		}
 	}
-	return "", nil, errBadUpload
+	return "", nil, errBadForm
 }
 
 // findAccount returns the provider account that the form names, set up to use the console's
@@ -141,7 +140,7 @@ func (v *visit) findAccount() (*reconciliation.Books, error) {
 	accounts := v.uploadAccounts()
 	at := slices.IndexFunc(accounts, func(b *reconciliation.Books) bool { return b.Account == v.form.Get("merchant") })
 	if at < 0 {
-		return nil, errBadUpload
+		return nil, errBadForm
 	}
 	books := *accounts[at]
 	books.DB = v.Pool // so that a slow import does not use up one of the API's connections
@@ -158,6 +157,10 @@ func (c *Console) uploadStatement(v *visit) error {
 	if err != nil {
 		return err
 	}
+	return v.runOnce(content, func(v *visit) error { return c.importUpload(v, name, content) })
+}
+
+func (c *Console) importUpload(v *visit, name string, content []byte) error {
 	books, err := v.findAccount()
 	if err != nil {
 		return err
@@ -167,7 +170,7 @@ func (c *Console) uploadStatement(v *visit) error {
 		WithoutTotals: v.form.Has("without_totals"), SameAccount: v.form.Has("same_account"),
 	}
 	if file.Replaces, err = strconv.ParseInt(cmp.Or(v.form.Get("replaces"), "0"), 10, 64); err != nil {
-		return errBadUpload
+		return errBadForm
 	}
 	if period := strings.TrimSpace(v.form.Get("period")); period != "" {
 		if file.Period, err = statements.ParsePeriod(period); err != nil {

@@ -50,7 +50,7 @@ func supportStaff(t *testing.T, program string) {
 	require.Equal(t, "Refund ¥2.50?", b.text("h1"))
 	require.Contains(t, b.text("main"), "on a bank card after 1 to 3 working days")
 	click("button.grave")
-	require.Contains(t, b.text("#refunded"), "The refund of ¥2.50 is on its way: WeChat Pay is working on it.")
+	require.Contains(t, b.text(".answer"), "A refund of ¥2.50 is on its way: WeChat Pay is working on it.")
 	click("form[action='/console/ask'] button") // the refund's webhook never arrives in this test
 	b.eventually("#refunded", "¥2.50 was refunded.")
 	require.Contains(t, b.text(".answer"), "¥2.50 of it was refunded.")

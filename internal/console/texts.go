@@ -2,6 +2,11 @@ package console
 
 import "github.com/payonce/payonce/internal/i18n"
 
+var isRecovering = i18n.Text{
+	"Nothing was sent or recorded: the database may have lost a refund. Try again in a few minutes.",
+	"未发出退款，也未作任何更改：数据库可能丢失了退款记录，请几分钟后重试。",
+}
+
 // texts maps a name to a console text in English and Chinese. Most names with a dot, such as state.held, are put
 // together at run time from a prefix and a database value.
 var texts = map[string]i18n.Text{
@@ -22,7 +27,8 @@ var texts = map[string]i18n.Text{
 	"none":               {"none", "无"},
 	"yes":                {"yes", "是"},
 	"no":                 {"no", "否"},
-	"too_many":           {"The first %d are shown; there may be more.", "仅显示前 %d 条，可能还有更多。"},
+	"limit":              {"Each list shows at most %d rows.", "每个列表最多显示 %d 条。"},
+	"limit_more":         {"Show more", "显示更多"},
 	"seconds":            {"%d s", "%d 秒"},
 	"seconds_left":       {"{n} s", "{n} 秒"},
 	"minutes":            {"%d min", "%d 分钟"},
@@ -81,7 +87,7 @@ var texts = map[string]i18n.Text{
 	"upkeep":         {"Purge and health", "清理与健康"},
 
 	"in_doubt_page":   {"In doubt", "存疑"},
-	"in_doubt_intro":  {"The outcome of these requests is unknown, and money may have moved. The reconciler queries the provider at growing intervals, and you can query it now. A status query moves no money.", "资金可能已经变动，但结果未知。查单任务会自行以逐渐延长的间隔向渠道查询；在此可立即查询。查询不会变动资金。"},
+	"in_doubt_intro":  {"The outcome of these requests is unknown, and money may have moved. The reconciler queries the provider at growing intervals. A status query moves no money.", "资金可能已经变动，但结果未知。查单任务会自行以逐渐延长的间隔向渠道查询。查询不会变动资金。"},
 	"doubts":          {"Charges and refunds in doubt", "存疑的扣款与退款"},
 	"doubts_none":     {"No charge and no refund is in doubt.", "没有存疑的扣款或退款。"},
 	"other_keys":      {"Other keys in doubt", "其他存疑的幂等键"},
@@ -146,6 +152,10 @@ var texts = map[string]i18n.Text{
 	"error.cross":      {"The request came from another site and was refused. Nothing was changed.", "请求来自其他站点，已被拒绝。没有任何更改。"},
 	"error.bad_form":   {"The submitted form is invalid. Nothing was changed.", "表单内容与页面不符。没有任何更改。"},
 	"error.database":   {"The database did not respond. If you made a change, check whether it took effect before you try again. The server's log has details under request %s.", "数据库没有响应。如有操作，请先确认是否已执行再重试。详情见服务器日志，请求编号 %s。"},
+	"error.internal": {
+		"This page failed, and trying again will not help. The server's log has details under request %s.",
+		"此页面出错，重试无效。详情见服务器日志，请求编号 %s。",
+	},
 	"error.rights":     {"The console's database role is not the owner of the schemas. Set PAYONCE_CONSOLE_DATABASE_URL to a URL of the owner.", "控制台的数据库角色不是模式的所有者。请将 PAYONCE_CONSOLE_DATABASE_URL 设为所有者的 URL。"},
 	"error.in_between": {"The resolution could not be recorded. Check the key's state again.", "未能记录该处置，请重新查看幂等键的状态。"},
 
@@ -169,8 +179,8 @@ var texts = map[string]i18n.Text{
 	"done.end_completed":   {"The key has its response already. Nothing was changed.", "该幂等键已有响应。没有任何更改。"},
 	"done.end_gone":        {"The key no longer exists. Nothing was changed.", "该幂等键已不存在。没有任何更改。"},
 	"done.case_resolved":   {"The case is closed.", "事项已关闭。"},
-	"done.case_ended":      {"The case was closed before. Nothing was changed.", "该事项此前已关闭，未作任何更改。"},
-	"done.case_gone":       {"There is no such case. Nothing was changed.", "没有该事项。没有任何更改。"},
+	"refused.case_ended":   {"The case was closed before. Nothing was changed.", "该事项此前已关闭，未作任何更改。"},
+	"refused.case_gone":    {"There is no such case. Nothing was changed.", "没有该事项。没有任何更改。"},
 
 	"merchant_choose":          {"Several merchants have an order with this ID. Choose one.", "多个商户都有此订单号，请选择商户。"},
 	"webhooks":                 {"Webhooks to the shop", "商户 Webhook"},
@@ -181,7 +191,7 @@ var texts = map[string]i18n.Text{
 	"webhook.delivered":        {"delivered", "已投递"},
 	"webhook.withdrawn":        {"withdrawn", "已撤回"},
 	"done.resend":              {"The webhook is queued for delivery.", "通知已加入投递队列。"},
-	"done.resend_refused":      {"This webhook was withdrawn or does not exist. Nothing was sent.", "该通知已撤回或不存在，未发送。"},
+	"refused.resend_refused":   {"This webhook was withdrawn or does not exist. Nothing was sent.", "该通知已撤回或不存在，未发送。"},
 	"event.operator_resend":    {"Webhook resent manually", "人工重发通知"},
 	"state.dispute_pending":    {"needs your response", "待答复"},
 	"state.dispute_succeeded":  {"lost", "申诉失败"},
@@ -194,6 +204,7 @@ var texts = map[string]i18n.Text{
 	"state.expired":            {"expired", "已过期"},
 	"state.processing":         {"processing", "处理中"},
 	"state.pending":            {"pending", "待付款"},
+	"state.refund_pending":     {"pending", "退款中"},
 	"state.succeeded":          {"succeeded", "成功"},
 	"state.failed":             {"failed", "失败"},
 	"state.paid":               {"paid", "已支付"},
@@ -308,6 +319,7 @@ var texts = map[string]i18n.Text{
 	"case_close":  {"It is done", "已处理"},
 	"case_how":    {"What did you do? Your colleagues will see it.", "您是如何处理的？同事可以看到。"},
 	"todo":        {"What to do:", "处理办法："},
+	"todo_reader": {"What a colleague who may make changes should do:", "请有操作权限的同事处理："},
 	"resolve":     {"Close the case", "关闭事项"},
 	"ask":         {"Ask %s now", "立即向%s查询"},
 	"ask_about":   {"about %s", "（%s）"},
@@ -319,16 +331,6 @@ var texts = map[string]i18n.Text{
 	"log":         {"Complete log", "完整日志"},
 	"keys":        {"IDs and keys", "编号与幂等键"},
 	"created":     {"Created", "创建时间"},
-	"open.charge": {"The buyer has not paid the %s with %s yet.", "买家尚未支付%[1]s（%[2]s）。"},
-	"open.refund": {"The refund of %s with %s is not complete yet.", "退款 %[1]s（%[2]s）尚未完成。"},
-	"open.charge_in_doubt": {
-		"Nobody knows yet whether the buyer paid the %s with %s. We keep asking; you can also ask now. That moves no money.",
-		"尚不清楚买家是否已支付 %[1]s（%[2]s）。系统会持续查询，您也可以立即查询，不会产生扣款。",
-	},
-	"open.refund_in_doubt": {
-		"Nobody knows yet whether %[2]s made the refund of %[1]s. Do not refund again: we keep asking, and resend it if it did not arrive. You can ask now.",
-		"尚不清楚%[2]s是否已退款 %[1]s。请勿重复退款：系统会持续查询，若渠道未收到则自动重发。您也可以立即查询。",
-	},
 
 	"refund_open":           {"Refund…", "退款…"},
 	"refund_title":          {"Refund", "退款"},
@@ -347,26 +349,22 @@ var texts = map[string]i18n.Text{
 	"refund_other_currency": {"This order is in %s. Write the amount without another currency.", "该订单币种为 %s，请勿输入其他币种。"},
 	"refund_too_much":       {"At most %s can be refunded.", "最多可退 %s。"},
 	"refund_long_reason":    {"The reason can have at most %d characters.", "原因最多 %d 个字。"},
-	"refund_refused":        {"The refund was not made. Reload the order and try again.", "退款未执行，请刷新订单后重试。"},
-	"refund_stale": {
-		"Nothing was refunded: this order's refunds have changed since you opened the form. Check them before you continue.",
-		"退款未执行：打开表单后，该订单的退款记录已有变化。请先核对，再继续操作。",
+	"refused.changed": {
+		"Nothing was sent or recorded: the order has changed since you opened the page. Check it before you try again.",
+		"未发出退款，也未作任何更改：打开页面后，该订单已有变化。请先核对，再重新操作。",
 	},
-	"refund_refused.refund_in_progress": {
+	"refused.recovering": isRecovering,
+	"refused.look_first": isRecovering,
+	"refused.refund_in_progress": {
 		"Another refund of this order is still in progress. Try again when it has finished.", "该订单有一笔退款尚无结果，请等待结果后再试。",
 	},
-	"refund_refused.refund_exceeds_capture": {"This is more than what is left of the payment.", "退款金额超过可退余额。"},
-	"refund_refused.order_busy":             {"Others are working on this order right now. Try again in a moment.", "该订单正在处理中，请稍后重试。"},
-	"refund_refused.charge_disputed":        {"The buyer disputes this payment, so it cannot be refunded.", "买家已对该笔付款提出拒付，无法退款。"},
-	"refund_refused.released":               {"The provider could not be reached. No money moved; try again in a moment.", "暂时无法连接支付渠道，资金未变动，请稍后重试。"},
-	"refund_refused.rejected":               {"The provider did not accept the request. No money moved; tell your technicians.", "支付渠道未接受请求，资金未变动，请联系技术人员。"},
-	"refund_refused.mismatch":               {"This form has refunded another amount before. Reload the order and look at its refunds first.", "该表单已用于另一笔金额的退款，请刷新订单并核对退款记录。"},
-	"refund_refused.refund_mismatch":        {"This form has refunded another amount before. Reload the order and look at its refunds first.", "该表单已用于另一笔金额的退款，请刷新订单并核对退款记录。"},
-	"refunded_extra":                        {"This concerns only the extra payment.", "以下仅涉及多余的付款。"},
-	"refunded_succeeded":                    {"%s was refunded.", "已退款 %s。"},
-	"refunded_pending":                      {"The refund of %s is on its way: %s is working on it.", "退款 %s 处理中，请等待%s完成。"},
-	"refunded_in_doubt":                     {"The refund of %s was sent, and %s has not confirmed it yet. Do not refund again: we keep asking.", "退款 %s 已提交，%s尚未确认。请勿重复退款，系统会持续查询。"},
-	"refunded_failed":                       {"The refund of %s was not made.", "退款 %s 未成功。"},
+	"refused.order_busy":      {"Others are working on this order right now. Try again in a moment.", "该订单正在处理中，请稍后重试。"},
+	"refused.charge_disputed": {"The buyer disputes this payment, so it cannot be refunded.", "买家已对该笔付款提出拒付，无法退款。"},
+	"refused.released":        {"The provider could not be reached. No money moved; try again in a moment.", "暂时无法连接支付渠道，资金未变动，请稍后重试。"},
+	"refused.rejected":        {"The provider did not accept the request. No money moved; tell your technicians.", "支付渠道未接受请求，资金未变动，请联系技术人员。"},
+	"refunded_extra":          {"This concerns only the extra payment.", "以下仅涉及多余的付款。"},
+	"refunded_succeeded":      {"%s was refunded.", "已退款 %s。"},
+	"refunded_failed":         {"The refund of %s was not made.", "退款 %s 未成功。"},
 
 	"search_many":     {"%d orders match. Choose one.", "找到 %d 个订单，请选择："},
 	"search_nothing":  {"Nothing was found for %s.", "没有找到“%s”。"},

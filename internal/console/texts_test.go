@@ -42,7 +42,7 @@ func TestText(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, "立即向 Stripe 查询", translate(i18n.Chinese, "ask", "Stripe"))
 	require.Equal(t, "立即向支付宝查询", translate(i18n.Chinese, "ask", "支付宝"))
-	require.Equal(t, "Nobody knows yet whether B made the refund of A. Do not refund again: we keep asking, and resend it if it did not arrive. You can ask now.", translate(i18n.English, "open.refund_in_doubt", "A", "B"))
+	require.Equal(t, "作用域 B 中没有幂等键 A。", translate(i18n.Chinese, "key_missing", "A", "B"))
 	require.Equal(t, "没有找到“{a} 茶%s”。", translate(i18n.Chinese, "search_nothing", "{a} 茶%s"), "what was typed stays as it is")
 }
 

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/subtle"
@@ -10,11 +11,14 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 	_ "time/tzdata" // a container may have no time zone database
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
@@ -53,9 +57,14 @@ type visit struct {
 	// reverse proxy authenticated the user.
 	login   *sessions
 	session session
-	// formToken is the CSRF token from formCookie. A submitted form must contain the same value.
+	// formToken is what this page's forms send in formField: the CSRF token from formCookie, "_" and an ID of the page.
 	formToken string
-	form      url.Values
+	// form has the submitted fields, or the query of a GET request.
+	form url.Values
+	// result is the notice and the address that redirectWithNotice got, for runOnce to store.
+	result string
+	// isCut means that a list of this page has more rows than it shows.
+	isCut bool
 	// upload reads the rest of a statement upload. parseForm has already read its first field, the form token.
 	upload *multipart.Reader
 	// repayment holds a rejected repayment form, so that the page can show it again.
@@ -104,6 +113,11 @@ func (c *Console) requireWrite(serve func(*visit) error) http.HandlerFunc {
 	return c.requireLogin(func(v *visit) error {
 		if !v.canWrite {
 			return rejection{http.StatusForbidden, "error.read_only"}
+		}
+		for _, values := range v.form {
+			if !storable(strings.Join(values, " ")) {
+				return errBadForm
+			}
 		}
 		return serve(v)
 	})
@@ -179,18 +193,25 @@ type rejection struct {
 
 func (r rejection) Error() string { return r.text }
 
+var (
+	errBadForm    = rejection{http.StatusBadRequest, "error.bad_form"}
+	errNotFound   = rejection{http.StatusNotFound, "error.not_found"}
+	errNeedReason = rejection{http.StatusUnprocessableEntity, "end_need_reason"}
+)
+
 // readForm parses a submitted form and rejects cross-site requests. It checks the origin that the browser reports. It
 // also checks that the form's token equals a cookie that no other site can read or set.
 func (v *visit) readForm() error {
-	cookie, err := v.r.Cookie(cookieName(v.r, formCookie))
-	if err == nil && len(cookie.Value) >= 26 {
-		v.formToken = cookie.Value
+	var token string
+	if cookie, err := v.r.Cookie(cookieName(v.r, formCookie)); err == nil && len(cookie.Value) >= 26 {
+		token = cookie.Value
+	} else if v.reads() {
+		token = rand.Text()
+		http.SetCookie(v.w, cookieFor(v.r, formCookie, token, 0))
 	}
+	v.formToken = token + "_" + rand.Text()
 	if v.reads() {
-		if v.formToken == "" {
-			v.formToken = rand.Text()
-			http.SetCookie(v.w, cookieFor(v.r, formCookie, v.formToken, 0))
-		}
+		v.form = v.r.URL.Query()
 		return nil
 	}
 	if err := v.cross.Check(v.r); err != nil {
@@ -200,8 +221,8 @@ func (v *visit) readForm() error {
 		return err
 	}
 	v.form = v.r.PostForm
-	given := v.form.Get(formField)
-	if v.formToken == "" || subtle.ConstantTimeCompare([]byte(given), []byte(v.formToken)) != 1 {
+	given, _, _ := strings.Cut(v.form.Get(formField), "_")
+	if token == "" || subtle.ConstantTimeCompare([]byte(given), []byte(token)) != 1 {
 		return rejection{http.StatusForbidden, "error.cross"}
 	}
 	return nil
@@ -218,7 +239,10 @@ type page struct {
 	Zone      string
 	FormToken string
 	// Notice reports the result of the previous action.
-	Notice string
+	Notice notice
+	// Limit is set if it has cut a list. More is then the address with a higher one, unless it is the highest.
+	Limit int
+	More  string
 	// Recovering says that a recovery window is open.
 	Recovering bool
 	// Outstanding lists up to five errors from the recovery after a database failure, such as a provider that could
@@ -237,8 +261,13 @@ func (v *visit) render(status int, name, title string, body any) error {
 	var out bytes.Buffer
 	p := page{
 		Title: title, Here: v.r.URL.Path, Person: v.person, LoggedIn: v.login != nil, Acts: v.canWrite, Zone: v.zone.String(), FormToken: v.formToken,
-		Notice: v.takeNotice(), Other: v.otherLanguageURL(), Query: v.r.URL.Query().Get("q"), First: name == "start", Body: body,
-		KeysOnly: v.KeysOnly,
+		Notice: v.takeNotice(), Other: v.buildAddress(name, "lang", v.language.Other().Code()),
+		Query: v.r.URL.Query().Get("q"), First: name == "start", Body: body, KeysOnly: v.KeysOnly,
+	}
+	if v.isCut {
+		if p.Limit = v.readLimit(); p.Limit < mostRows {
+			p.More = v.buildAddress(name, "rows", strconv.Itoa(10*p.Limit))
+		}
 	}
 	if v.person != "" && status < http.StatusInternalServerError {
 		p.Recovering, _ = v.desk.IsRecovering(v.r.Context()) // on an error, show the page without the banner
@@ -263,21 +292,33 @@ func (v *visit) redirect(to string) { http.Redirect(v.w, v.r, to, http.StatusSee
 func (v *visit) redirectWithNotice(notice, to string) error {
 	http.SetCookie(v.w, cookieFor(v.r, noticeCookie, notice, time.Minute))
 	v.invalidateSnapshot()
+	v.result = notice + " " + to
 	v.redirect(to)
 	return nil
 }
 
+// notice reports the result of an action.
+type notice struct {
+	Text      string
+	IsRefusal bool
+}
+
+// findNotice returns the text "done.NAME" or "refused.NAME". It is empty if there is neither.
+func (v *visit) findNotice(name string) notice {
+	if done, ok := texts["done."+name]; ok {
+		return notice{Text: done[v.language]}
+	}
+	return notice{texts["refused."+name][v.language], true}
+}
+
 // takeNotice returns and clears the notice that redirectWithNotice left.
-func (v *visit) takeNotice() string {
+func (v *visit) takeNotice() notice {
 	cookie, err := v.r.Cookie(cookieName(v.r, noticeCookie))
 	if err != nil {
-		return ""
+		return notice{}
 	}
 	http.SetCookie(v.w, cookieFor(v.r, noticeCookie, "", -1))
-	if said, ok := texts["done."+cookie.Value]; ok {
-		return said[v.language]
-	}
-	return ""
+	return v.findNotice(cookie.Value)
 }
 
 // fail renders the error page with the named text.
@@ -288,17 +329,27 @@ func (v *visit) fail(status int, name string, args ...any) error {
 // handleError renders the error page for a handler's error.
 func (v *visit) handleError(err error) {
 	var refused rejection
+	var ambiguous *operator.AmbiguousError
 	var pgErr *pgconn.PgError
 	switch {
 	case errors.As(err, &refused):
 		err = v.fail(refused.status, refused.text)
+	case errors.Is(err, operator.ErrNotFound):
+		err = v.fail(http.StatusNotFound, "order_gone", cmp.Or(v.form.Get("order"), v.form.Get("id")))
+	case errors.As(err, &ambiguous):
+		ambiguous.Merchants = keepFirst(v, ambiguous.Merchants)
+		err = v.render(http.StatusMultipleChoices, "merchants", v.text("order_title", ambiguous.OrderID), ambiguous)
 	case errors.As(err, &pgErr) && pgErr.Code == "42501":
 		v.Log.ErrorContext(v.r.Context(), "the console's role may not do this", "error", err)
 		err = v.fail(http.StatusInternalServerError, "error.rights")
 	default:
 		info := httpserver.InfoOf(v.r.Context())
 		v.Log.ErrorContext(v.r.Context(), "a page of the console failed", "request_id", info.ID, "error", err)
-		err = v.fail(http.StatusServiceUnavailable, "error.database", info.ID)
+		if postgres.IsRetryable(err) {
+			err = v.fail(http.StatusServiceUnavailable, "error.database", info.ID)
+		} else {
+			err = v.fail(http.StatusInternalServerError, "error.internal", info.ID)
+		}
 	}
 	if err != nil {
 		v.Log.ErrorContext(v.r.Context(), "the console's error page failed", "error", err)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/payonce/payonce/internal/casetext"
@@ -111,31 +113,28 @@ const (
 	CaseChanged         Resolved = "changed"
 )
 
-const resolveCaseSQL = `
-	SELECT payments.operator_resolve_case(p_case_id => $1::bigint, p_actor => $2::text, p_reason => $3::text,
-	       p_at_stake => $4::bigint)`
-
-// ResolveCase marks a case as resolved and moves no money. It writes off the amount of a debt or hold, whatever that is
-// by now. It journals the actor (1 to 255 characters) and the reason (1 to 1000).
+// ResolveCase marks a case as resolved and moves no money. It writes off the amount of a debt or hold. It journals the
+// actor (1 to 255 characters) and the reason (1 to 1000).
 func (d *Desk) ResolveCase(ctx context.Context, id int64, actor, reason string) (Resolved, error) {
-	return storeDecision[Resolved](ctx, d, "resolve the case", resolveCaseSQL, id, actor, reason, nil)
+	outcomes, err := d.ResolveCases(ctx, map[int64]*string{id: d.seen}, actor, reason)
+	return outcomes[id], err
 }
 
-// WriteOff is ResolveCase for an operator who saw the amount State.AtStake. If that differs now, the result is
-// CaseChanged.
-func (d *Desk) WriteOff(ctx context.Context, id, seen int64, actor, reason string) (Resolved, error) {
-	return storeDecision[Resolved](ctx, d, "resolve the case", resolveCaseSQL, id, actor, reason, seen)
-}
-
-// ResolveCases resolves each case in turn, as ResolveCase does. If one fails, it returns the error together with the
-// results so far.
-func (d *Desk) ResolveCases(ctx context.Context, ids []int64, actor, reason string) (outcomes []Resolved, err error) {
-	for _, id := range ids {
+// ResolveCases resolves each case in turn, as ResolveCase does. The map has the version to expect of each case's order,
+// or nil. If one fails, it returns the error together with the results so far.
+func (d *Desk) ResolveCases(
+	ctx context.Context, seen map[int64]*string, actor, reason string,
+) (map[int64]Resolved, error) {
+	outcomes := map[int64]Resolved{}
+	for _, id := range slices.Sorted(maps.Keys(seen)) {
 		var resolved Resolved
-		if err := d.db.QueryRow(ctx, resolveCaseSQL, id, actor, reason, nil).Scan(&resolved); err != nil {
+		err := d.db.QueryRow(ctx, `
+			SELECT payments.operator_resolve_case(p_case_id => $1::bigint, p_actor => $2::text, p_reason => $3::text,
+			       p_seen => $4::text)`, id, actor, reason, seen[id]).Scan(&resolved)
+		if err != nil {
 			return outcomes, wrapError(fmt.Sprintf("resolve case %d", id), err)
 		}
-		outcomes = append(outcomes, resolved)
+		outcomes[id] = resolved
 	}
 	return outcomes, wrapError("confirm the resolution", d.awaitWitness(ctx))
 }
@@ -174,7 +173,8 @@ const ExtraQueued = "queued"
 func (d *Desk) RefundExtra(ctx context.Context, c Case, returned int64, actor string) (outcome, refundID string, err error) {
 	err = d.db.QueryRow(ctx, `
 		SELECT r ->> 'outcome', coalesce(r ->> 'refund_id', '')
-		  FROM payments.operator_refund_extra(p_merchant => $1::text, p_case_id => $2::bigint, p_returned => $3::bigint, p_actor => $4::text) AS r`,
-		c.Merchant, c.ID, returned, actor).Scan(&outcome, &refundID)
+		  FROM payments.operator_refund_extra(p_merchant => $1::text, p_case_id => $2::bigint, p_returned => $3::bigint,
+		       p_actor => $4::text, p_seen => $5::text) AS r`,
+		c.Merchant, c.ID, returned, actor, d.seen).Scan(&outcome, &refundID)
 	return outcome, refundID, wrapError(fmt.Sprintf("refund the extra payment of case %d", c.ID), err)
 }

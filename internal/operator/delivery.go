@@ -29,16 +29,17 @@ const (
 func (d *Desk) DeliverOrder(ctx context.Context, order Order, seen Hold, actor, reason string) (OrderOutcome, error) {
 	return storeDecision[OrderOutcome](ctx, d, "deliver the order", `
 		SELECT payments.operator_deliver_order(p_merchant => $1::text, p_order_id => $2::text, p_actor => $3::text,
-		       p_reason => $4::text, p_case_id => $5::bigint, p_amount => $6::bigint, p_owed => $7::bigint)`,
-		order.Merchant, order.ID, actor, reason, seen.CaseID, seen.Amount, seen.Owed)
+		       p_reason => $4::text, p_case_id => $5::bigint, p_amount => $6::bigint, p_owed => $7::bigint,
+		       p_seen => $8::text)`,
+		order.Merchant, order.ID, actor, reason, seen.CaseID, seen.Amount, seen.Owed, d.seen)
 }
 
 // RefuseOrder records for good that an order will not be delivered. The reconciler then refunds its payment.
 func (d *Desk) RefuseOrder(ctx context.Context, order Order, actor, reason string) (OrderOutcome, error) {
 	return storeDecision[OrderOutcome](ctx, d, "refuse the order", `
 		SELECT payments.operator_refuse_order(p_merchant => $1::text, p_order_id => $2::text, p_actor => $3::text,
-		       p_reason => $4::text)`,
-		order.Merchant, order.ID, actor, reason)
+		       p_reason => $4::text, p_seen => $5::text)`,
+		order.Merchant, order.ID, actor, reason, d.seen)
 }
 
 // addDeliveries says for each order of a page whether it is deliverable.

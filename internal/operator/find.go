@@ -26,10 +26,12 @@ type Found struct {
 	At       time.Time `json:"created_at"`
 	// Partial means that only the start of an ID matched.
 	Partial bool `json:"partial,omitempty"`
+	// Part is the part of the text that matched. It is empty if the whole text did.
+	Part string `json:"part,omitempty"`
 }
 
 func (f Found) isSame(other Found) bool {
-	return f.Kind == other.Kind && f.ID == other.ID && f.Scope != nil && other.Scope != nil && *f.Scope == *other.Scope
+	return f.Kind == other.Kind && f.ID == other.ID && orEmpty(f.Scope) == orEmpty(other.Scope)
 }
 
 // maxKeyTerms limits how many search terms are tried as a key prefix.
@@ -38,33 +40,66 @@ const maxKeyTerms = 5
 // minPrefix is the shortest text that is searched as the start of an ID.
 const minPrefix = 4
 
-// Find searches for a text of at most MaxSearch characters, which may be a whole pasted line. It looks up the order,
-// charge, refund and provider transaction IDs in the text. It also finds orders by a metadata value, which must equal
-// either the whole text or an email address in it. If nothing matches, it treats the first search term as the start of
-// an ID.
+// Find searches for a text of at most MaxSearch characters, which may be a whole pasted line. It looks the text up as
+// an order, charge, refund or provider transaction ID, and as a metadata value. If nothing matches, it looks up the
+// parts of the text: IDs, email addresses, and a phone number without its country code. If nothing matches those, it
+// treats the first search term as the start of an ID.
 //
 // The second result lists the idempotency keys that start with one of the IDs in the text.
 func (d *Desk) Find(ctx context.Context, text string, limit int) ([]Found, []Key, error) {
-	numbers := searchTerms(text)
-	found, keys, err := d.findIDs(ctx, numbers, limit)
+	terms, whole := searchTerms(text), cleanPasted(text)
+	keys, err := d.findKeys(ctx, terms, limit)
 	if err != nil || !d.payments {
+		return nil, keys, err
+	}
+	isPart := func(term string) bool { return term != whole && term != strings.ReplaceAll(whole, " ", "") }
+	found, err := d.lookUp(ctx, slices.DeleteFunc(slices.Clone(terms), isPart),
+		slices.Compact([]string{strings.TrimSpace(text), whole}), limit)
+	if err != nil || len(found) > 0 {
+		for i := range found {
+			found[i].Part = ""
+		}
 		return found, keys, err
 	}
-	for _, value := range slices.Compact(append([]string{strings.TrimSpace(text), cleanPasted(text)}, findAddresses(text)...)) {
-		orders, err := d.search(ctx, "metadata", value, limit)
-		if err != nil {
-			return nil, nil, err
-		}
-		found = append(found, slices.DeleteFunc(orders, func(order Found) bool { return slices.ContainsFunc(found, order.isSame) })...)
+	parts := slices.DeleteFunc(slices.Clone(terms), func(term string) bool { return !isPart(term) })
+	found, err = d.lookUp(ctx, parts, append(findAddresses(text), listNationalNumbers(whole)...), limit)
+	if err != nil || len(found) > 0 || len(terms) == 0 || len(terms[0]) < minPrefix {
+		return found, keys, err
 	}
-	if len(found) > 0 || len(numbers) == 0 || len(numbers[0]) < minPrefix {
-		return found[:min(len(found), limit)], keys, nil
-	}
-	found, err = d.search(ctx, "prefix", numbers[0], limit)
+	found, err = d.search(ctx, "prefix", terms[0], limit)
 	for i := range found {
 		found[i].Partial = true
 	}
 	return found, keys, err
+}
+
+// lookUp finds what has one of the IDs or metadata values. It sets each result's Part to the one that matched.
+func (d *Desk) lookUp(ctx context.Context, ids, values []string, limit int) (found []Found, err error) {
+	rows, _ := d.pool.Query(ctx, `
+		SELECT f.kind, f.id, f.order_id, f.scope, f.key, f.provider, f.trade_no, f.status, f.amount, f.currency, f.at,
+		       false, t.term
+		  FROM pg_catalog.unnest($1::text[]) AS t (term),
+		       payments.operator_find(p_numbers => ARRAY[t.term], p_limit => $2::int) AS f`, ids, limit)
+	matches, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Found])
+	if err != nil {
+		return nil, wrapError("search", err)
+	}
+	for _, value := range values {
+		orders, err := d.search(ctx, "metadata", value, limit)
+		if err != nil {
+			return nil, err
+		}
+		for _, order := range orders {
+			order.Part = value
+			matches = append(matches, order)
+		}
+	}
+	for _, match := range matches {
+		if len(found) < limit && !slices.ContainsFunc(found, match.isSame) {
+			found = append(found, match)
+		}
+	}
+	return found, nil
 }
 
 // search finds orders by a metadata value or by the start of an ID, and returns the newest first. The argument "by" is
@@ -77,15 +112,14 @@ func (d *Desk) search(ctx context.Context, by, text string, limit int) ([]Found,
 	return found, wrapError("search", err)
 }
 
-func (d *Desk) findIDs(ctx context.Context, numbers []string, limit int) ([]Found, []Key, error) {
-	var keys []Key
+func (d *Desk) findKeys(ctx context.Context, numbers []string, limit int) (keys []Key, err error) {
 	for i, number := range numbers[:min(len(numbers), maxKeyTerms)] {
 		if i > 0 && len(number) < longNumber {
 			continue
 		}
 		begun, err := d.Keys(ctx, Filter{Prefix: number, Limit: limit})
 		if err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		for _, key := range begun {
 			same := func(k Key) bool { return k.Scope == key.Scope && k.Key == key.Key }
@@ -94,15 +128,5 @@ func (d *Desk) findIDs(ctx context.Context, numbers []string, limit int) ([]Foun
 			}
 		}
 	}
-	if !d.payments || len(numbers) == 0 {
-		return nil, keys, nil
-	}
-	rows, err := d.pool.Query(ctx, `
-		SELECT kind, id, order_id, scope, key, provider, trade_no, status, amount, currency, at, false
-		  FROM payments.operator_find(p_numbers => $1::text[], p_limit => $2::int)`, numbers, limit)
-	if err != nil {
-		return nil, nil, wrapError("search", err)
-	}
-	found, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Found])
-	return found, keys, wrapError("search", err)
+	return keys, nil
 }

@@ -104,13 +104,6 @@ func (d *Desk) callSearch(f Filter) (string, []any) {
 	}
 }
 
-func orNull(t time.Time) *time.Time {
-	if t.IsZero() {
-		return nil
-	}
-	return &t
-}
-
 func (f Filter) listSteps() []string {
 	if f.Step == "" {
 		return UsualSteps

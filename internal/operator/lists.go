@@ -222,17 +222,13 @@ func queryPage[T any](ctx context.Context, d *Desk, sql string, q Query, more ..
 		}
 		after = new(string(cursor))
 	}
-	args := append([]any{q.Merchant, q.State, q.Provider, nilIfZero(q.From), nilIfZero(q.Until), after, q.Limit}, more...)
-	var document []byte
-	if err := d.pool.QueryRow(ctx, sql, args...).Scan(&document); err != nil {
-		return nil, "", err
-	}
+	args := append([]any{q.Merchant, q.State, q.Provider, orNull(q.From), orNull(q.Until), after, q.Limit}, more...)
 	var found struct {
 		Rows []T             `json:"rows"`
 		Next json.RawMessage `json:"next"`
 	}
-	if err := json.Unmarshal(document, &found); err != nil {
-		return nil, "", fmt.Errorf("read a page: %w", err)
+	if err := d.pool.QueryRow(ctx, sql, args...).Scan(&found); err != nil {
+		return nil, "", err
 	}
 	if string(found.Next) != "null" {
 		next = base64.RawURLEncoding.EncodeToString(found.Next)
@@ -240,7 +236,7 @@ func queryPage[T any](ctx context.Context, d *Desk, sql string, q Query, more ..
 	return found.Rows, next, nil
 }
 
-func nilIfZero(at time.Time) *time.Time {
+func orNull(at time.Time) *time.Time {
 	if at.IsZero() {
 		return nil
 	}

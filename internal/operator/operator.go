@@ -4,7 +4,6 @@ package operator
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -31,6 +30,15 @@ type Desk struct {
 	db       postgres.SanitizingDB // wraps pool for statements that store operator input
 	payments bool
 	respond  payments.Respond
+	seen     *string // see Expecting
+}
+
+// Expecting returns a Desk for acting on what a page showed. If the order no longer has the given Order.Version, its
+// actions on an order or a case change nothing, and have the outcome "changed".
+func (d *Desk) Expecting(version string) *Desk {
+	expecting := *d
+	expecting.seen = &version
+	return &expecting
 }
 
 // New makes a Desk over a pool whose role owns the schemas. The respond function builds the
@@ -247,6 +255,8 @@ type Order struct {
 	Currency     string  `json:"currency"`
 	Status       string  `json:"status"`
 	PaidChargeID *string `json:"paid_charge_id"`
+	// Version changes whenever the order is paid or refused, or what its buyer gets back changes.
+	Version string `json:"version"`
 	// OpenChargeID is the charge that the buyer is asked to pay.
 	OpenChargeID *string `json:"open_charge_id"`
 	Refunded     int64   `json:"refunded"`
@@ -318,6 +328,8 @@ type Movement struct {
 	Origin string `json:"origin,omitempty"`
 	// Destination is "waiting" for a refund that cannot reach the buyer, and "merchant" for one sent to the merchant.
 	Destination string `json:"destination,omitempty"`
+	// RequestState is "unsent" while the provider has not been asked.
+	RequestState string `json:"request_state,omitempty"`
 	// Superseded marks a refund attempt that another attempt has replaced.
 	Superseded bool              `json:"superseded,omitempty"`
 	Metadata   map[string]string `json:"metadata,omitempty"`
@@ -337,6 +349,14 @@ func (m Movement) ID() string {
 		return m.RefundID
 	}
 	return m.ChargeID
+}
+
+// IsOpen reports whether m has no final status yet.
+func (m Movement) IsOpen() bool { return m.Status != "succeeded" && m.Status != "failed" }
+
+// IsQueued reports whether m is a refund that waits for the interval which its provider requires between refunds.
+func (m Movement) IsQueued() bool {
+	return m.RefundID != "" && m.Status == "pending" && m.RequestState == "unsent"
 }
 
 // AmbiguousError reports that several merchants use an order ID.
@@ -370,17 +390,12 @@ func (d *Desk) Order(ctx context.Context, merchant, id string) (Order, error) {
 			return order, &AmbiguousError{OrderID: id, Merchants: owners}
 		}
 	}
-	var document []byte
-	if err := d.pool.QueryRow(ctx, `SELECT payments.operator_order(p_merchant => $1, p_order_id => $2)`, merchant, id).Scan(&document); err != nil {
-		return order, wrapError("look the order up", err)
-	}
-	if document == nil {
+	err := d.pool.QueryRow(ctx, `SELECT coalesce(payments.operator_order(p_merchant => $1, p_order_id => $2), '{}')`,
+		merchant, id).Scan(&order)
+	if err == nil && order.ID == "" {
 		return order, ErrNotFound
 	}
-	if err := json.Unmarshal(document, &order); err != nil {
-		return order, fmt.Errorf("read order %s: %w", id, err)
-	}
-	return order, nil
+	return order, wrapError("look the order up", err)
 }
 
 // wrapError adds context to err and passes nil through.

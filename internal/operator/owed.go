@@ -13,7 +13,6 @@ type Account struct {
 	Refunded   int64  `json:"refunded"`
 	Returned   int64  `json:"returned"`
 	Underway   int64  `json:"underway"`
-	Stranded   int64  `json:"stranded"`
 	WrittenOff int64  `json:"written_off"`
 	Refundable int64  `json:"refundable"`
 	// Owed is 0 while Hold is set, because the amount is then unknown. Awaited is the part that payonce keeps sending.

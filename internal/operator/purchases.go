@@ -46,15 +46,19 @@ type PurchaseKey struct {
 }
 
 // readPurchases reads the orders that the keys name. The result has a Purchase for each order, and one for each of its
-// charges.
+// charges. If the keys name charges, it leaves out the other charges.
 func (d *Desk) readPurchases(ctx context.Context, keys []PurchaseKey) (map[PurchaseKey]Purchase, error) {
 	found := map[PurchaseKey]Purchase{}
 	if len(keys) == 0 {
 		return found, nil
 	}
 	merchants, orders := make([]string, len(keys)), make([]string, len(keys))
+	var chargeIDs []string
 	for i, key := range keys {
 		merchants[i], orders[i] = key.Merchant, key.OrderID
+		if key.ChargeID != "" {
+			chargeIDs = append(chargeIDs, key.ChargeID)
+		}
 	}
 	var charges []struct {
 		PurchaseKey
@@ -62,7 +66,8 @@ func (d *Desk) readPurchases(ctx context.Context, keys []PurchaseKey) (map[Purch
 
 		Refunded int64 `json:"refunded"`
 	}
-	err := d.queryJSON(ctx, &charges, `SELECT payments.operator_purchases(p_merchants => $1::text[], p_order_ids => $2::text[])`, merchants, orders)
+	err := d.queryJSON(ctx, &charges, `SELECT payments.operator_purchases(p_merchants => $1::text[],
+		p_order_ids => $2::text[], p_charge_ids => $3::text[])`, merchants, orders, chargeIDs)
 	for _, charge := range charges {
 		key := PurchaseKey{Merchant: charge.Merchant, OrderID: charge.OrderID}
 		earlier := found[key]

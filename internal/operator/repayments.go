@@ -50,18 +50,19 @@ func (r RepaymentResult) IsRecorded() bool { return r.Outcome == "recorded" || r
 const recordRepaymentSQL = `
 	SELECT payments.operator_record_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
 	       p_amount => $4::bigint, p_actor => $5::text, p_reason => $6::text, p_reversals => $7::int,
-	       p_charge_id => nullif($8::text, ''), p_dry_run => $9::boolean)`
+	       p_charge_id => nullif($8::text, ''), p_dry_run => $9::boolean, p_seen => $10::text)`
 
 // RecordRepayment stores a repayment as a successful refund of one of the order's payments. It moves no money.
 func (d *Desk) RecordRepayment(ctx context.Context, order Order, r Repayment) (RepaymentResult, error) {
 	return storeDecision[RepaymentResult](ctx, d, "record the repayment", recordRepaymentSQL,
-		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, r.ChargeID, false)
+		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, r.ChargeID, false, d.seen)
 }
 
 // CheckRepayment returns the outcome that RecordRepayment would have now, and changes nothing.
 func (d *Desk) CheckRepayment(ctx context.Context, order Order, r Repayment) (result RepaymentResult, err error) {
 	err = d.db.QueryRow(ctx, recordRepaymentSQL,
-		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, r.ChargeID, true).Scan(&result)
+		order.Merchant, order.ID, r.Reference, r.Amount, r.Actor, r.Reason, r.Reversals, r.ChargeID, true, d.seen).
+		Scan(&result)
 	return result, wrapError("check the repayment", err)
 }
 
@@ -69,6 +70,6 @@ func (d *Desk) CheckRepayment(ctx context.Context, order Order, r Repayment) (re
 func (d *Desk) ReverseRepayment(ctx context.Context, order Order, r Repayment) (RepaymentResult, error) {
 	return storeDecision[RepaymentResult](ctx, d, "reverse the repayment", `
 		SELECT payments.operator_reverse_repayment(p_merchant => $1::text, p_order_id => $2::text, p_reference => $3::text,
-		       p_actor => $4::text, p_reason => $5::text, p_reversals => $6::int)`,
-		order.Merchant, order.ID, r.Reference, r.Actor, r.Reason, r.Reversals)
+		       p_actor => $4::text, p_reason => $5::text, p_reversals => $6::int, p_seen => $7::text)`,
+		order.Merchant, order.ID, r.Reference, r.Actor, r.Reason, r.Reversals, d.seen)
 }

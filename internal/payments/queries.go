@@ -107,6 +107,7 @@ type startRefundParams struct {
 	Queried  string        `sql:"p_queried,text,null"`
 	Waits    string        `sql:"p_lost_waits,jsonb,null"`
 	PaysDebt bool          `sql:"p_pays_debt,boolean"`
+	Seen     string        `sql:"p_seen,text,null"`
 }
 
 var startRefund = postgres.Named[startRefundParams](`SELECT ` + resultColumns + ` FROM payments.start_refund(...) AS r`)

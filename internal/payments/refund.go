@@ -32,6 +32,8 @@ type RefundRequest struct {
 	// PaysDebt means that a new refund pays what the buyer is owed first, as one without a RefundID does. Otherwise
 	// its amount is owed in addition.
 	PaysDebt bool
+	// Seen, if set, is the version that the order must still have. Otherwise the outcome is "changed".
+	Seen string
 }
 
 // RefundOrder claims the key and, when it is claimed, refunds the order. As with ChargeOrder, an error means that the database failed.
@@ -55,7 +57,7 @@ func (s *Service) refundOnce(ctx context.Context, request RefundRequest, respond
 		OrderID: request.OrderID, RefundID: request.RefundID, Token: rand.Text(), Amount: request.Amount, Accounts: accounts,
 		Metadata: encodeStrings(request.Metadata), Lease: s.config.Lease, TTL: s.config.TTL,
 		Reason: request.Reason, Gaps: s.accounts.Load().refundGaps, Waits: s.accounts.Load().lostRefundWaits,
-		PaysDebt: request.PaysDebt,
+		PaysDebt: request.PaysDebt, Seen: request.Seen,
 	}
 	for waited, listed := false, false; ; {
 		claimedAt := clock.Now()

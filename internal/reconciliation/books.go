@@ -35,6 +35,8 @@ type Books struct {
 	// our lines in the statements.
 	Prefix string
 	Terms  Terms
+	// Seen, if set, is what a page showed. A change is rejected if that is outdated.
+	Seen *Seen
 }
 
 // writeTimeout bounds each database call of an import that runs in a server. It is long because a call may have to
@@ -57,6 +59,9 @@ SELECT pg_catalog.set_config(s.name, '0', true)
 		}
 		if err != nil {
 			return fmt.Errorf("lock the statements: %w", err)
+		}
+		if err := b.Seen.check(ctx, &Books{DB: tx, Account: b.Account}); err != nil {
+			return err
 		}
 		return explainSignedOff(do(ctx, tx))
 	})

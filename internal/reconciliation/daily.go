@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
@@ -122,7 +124,9 @@ func (s source) fetch(ctx context.Context, day time.Time) (entries int, err erro
 			s.provider, s.books.Account, providers.Describe(s.provider).Zone.String(), day), err)
 	}
 	if empty {
-		return 0, s.books.importEmpty(ctx, s.provider, s.funds, file)
+		return 0, s.books.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
+			return s.books.importEmpty(ctx, tx, s.provider, s.funds, file)
+		})
 	}
 	if err != nil {
 		return 0, err

@@ -176,7 +176,7 @@ func (r Report) WriteCSV(out io.Writer) error {
 	}
 	sums := func(when, prefix string, d Day) {
 		for _, f := range d.Figures() {
-			if !f.IsZero() || f.Name == "fees" || f.Name == "difference" {
+			if !f.IsZero() || f.Name == "fees" || f.Name == "net" || f.Name == "difference" {
 				figure(when, prefix, d, f)
 			}
 		}

@@ -360,18 +360,20 @@ func (b *Books) DeclareEmpty(ctx context.Context, provider string, period statem
 		return rejectf(i18n.Text{"%s has not ended yet", "%s 尚未结束"}, period)
 	}
 	file := File{Period: period, Actor: actor}
-	err := b.importEmpty(ctx, provider, false, file)
-	if err == nil && hasFundsReport(provider) {
-		err = b.importEmpty(ctx, provider, true, file)
-	}
-	return err
+	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		err := b.importEmpty(ctx, tx, provider, false, file)
+		if err == nil && hasFundsReport(provider) {
+			err = b.importEmpty(ctx, tx, provider, true, file)
+		}
+		return err
+	})
 }
 
 func hasFundsReport(provider string) bool {
 	return slices.ContainsFunc(providers.Describe(provider).StatementFormats, func(f *statements.Format) bool { return f.Funds })
 }
 
-func (b *Books) importEmpty(ctx context.Context, provider string, funds bool, file File) error {
+func (b *Books) importEmpty(ctx context.Context, tx pgx.Tx, provider string, funds bool, file File) error {
 	name := "no transactions"
 	if funds {
 		name = "no balance changes"
@@ -380,10 +382,8 @@ func (b *Books) importEmpty(ctx context.Context, provider string, funds bool, fi
 	if err != nil {
 		return err
 	}
-	return b.write(ctx, func(ctx context.Context, tx pgx.Tx) error {
-		if _, err := record.begin(ctx, tx); err != nil {
-			return err
-		}
-		return record.finish(ctx, tx)
-	})
+	if _, err := record.begin(ctx, tx); err != nil {
+		return err
+	}
+	return record.finish(ctx, tx)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -54,6 +55,25 @@ func (r *Report) readSignOffs(ctx context.Context, b *Books) error {
 		return err
 	}, `SELECT provider, account, actor, reason, signed_off, at, figures_at, figures - 'log' AS figures
   FROM payments.statement_list_signoffs(p_month => $1::date, p_account => nullif($2::text, ''))`, r.Period.First, b.Account)
+}
+
+// Month says where the closing of a month stands.
+type Month struct {
+	statements.Period
+	// SignedOff means that every account is signed off. Adjusted means that one has changed since its sign-off.
+	SignedOff, Adjusted bool
+}
+
+// DescribeMonth returns the state of a month. It reads the month's figures only if an account is signed off.
+func (b *Books) DescribeMonth(ctx context.Context, month statements.Period) (Month, error) {
+	report := Report{Period: month}
+	err := report.readSignOffs(ctx, b)
+	if err != nil || !slices.ContainsFunc(report.Accounts, (*AccountReport).SignedOff) {
+		return Month{Period: month}, err
+	}
+	report, err = b.Report(ctx, month, 0)
+	isOpen := slices.ContainsFunc(report.Accounts, func(a *AccountReport) bool { return !a.SignedOff() })
+	return Month{month, !isOpen, slices.ContainsFunc(report.Accounts, (*AccountReport).Adjusted)}, err
 }
 
 // SignOff locks a provider's reconciled month against changes, and stores its figures. If provider is empty, it locks

@@ -12,7 +12,7 @@ var (
 	// undeliverableReasons explains the reasons of payments.describe_payment.
 	undeliverableReasons = map[string]i18n.Text{
 		"refused":              {"the shop has refused the order", "商家已拒绝该订单"},
-		"unpaid":               {"the order is not paid", "订单尚未支付"},
+		"unpaid":               {"the order has no confirmed payment", "订单没有已确认的付款"},
 		"disputed":             {"a dispute is open", "拒付尚未裁定"},
 		"returned":             {"all or nearly all of the money is back or on its way", "款项已全部或几乎全部退回，或正在退回"},
 		"oversold":             {"the goods were sold out, and that case is open", "商品已售罄，相关事项尚未关闭"},

@@ -61,7 +61,18 @@ var (
 	}
 	isUntried = i18n.Text{"Not paid yet: nobody has tried to pay the {amount}.", "尚未支付：订单金额{amount}，买家还未发起付款。"}
 
-	comesBack  = i18n.Text{" A refund of {amount} is not complete yet.", "另有{amount}的退款尚未完成。"}
+	isQueued = i18n.Text{
+		" A refund of {amount} has not been sent yet: we send it once the interval that {provider} requires is over.",
+		"退款{amount}尚未发出，系统将在{provider}要求的退款间隔过后发出。",
+	}
+	isOnItsWay = i18n.Text{
+		" A refund of {amount} is on its way: {provider} is working on it.", "退款{amount}处理中，请等待{provider}完成。",
+	}
+	isUnconfirmed = i18n.Text{
+		" A refund of {amount} was sent, and {provider} has not confirmed it yet. Do not refund again: we keep asking.",
+		"退款{amount}已提交，{provider}尚未确认。请勿重复退款，系统会持续查询。",
+	}
+	isStranded = i18n.Text{" A refund of {amount} cannot reach the buyer.", "退款{amount}无法退给买家。"}
 	isDisputed = i18n.Text{" The buyer disputes it, and the bank took {amount} back.", "买家已拒付，银行划回{amount}。"}
 	wasLost    = i18n.Text{" The buyer disputed it and won: {amount} is gone.", "买家拒付成功，{amount}已无法收回。"}
 )
@@ -110,8 +121,7 @@ func Summarize(v i18n.Locale, order operator.Order) Line {
 	t := describer{v, order}
 	summary, _ := t.unpaid()
 	if paid, ok := t.movement(orEmpty(order.PaidChargeID)); ok {
-		account := order.FindAccount(paid.ChargeID)
-		back, underway := account.Refunded, account.Underway+account.Stranded
+		back := order.FindAccount(paid.ChargeID).Refunded
 		text, facts := isPaid, t.facts(paid)
 		if back >= paid.Amount {
 			text = isReturned
@@ -119,11 +129,8 @@ func Summarize(v i18n.Locale, order operator.Order) Line {
 			facts["back"] = t.Money(back, order.Currency)
 		}
 		summary = Line{At: paid.UpdatedAt, Text: t.Format(text, facts), Mood: Good}
-		if underway > 0 {
-			summary.Text += t.Format(comesBack, i18n.Facts{"amount": t.Money(underway, order.Currency)})
-		}
 	}
-	summary = t.addDebts(t.addExtraPayments(summary))
+	summary = t.addDebts(t.addOpenRefunds(t.addExtraPayments(summary)))
 	if text, amount := t.disputed(); amount > 0 {
 		summary.Text += t.Format(text, i18n.Facts{"amount": t.Money(amount, order.Currency)})
 		summary.Mood = Bad
@@ -226,6 +233,42 @@ func (t describer) providerOf(m operator.Movement) string {
 func (t describer) facts(m operator.Movement) i18n.Facts {
 	provider := t.providerOf(m)
 	return i18n.Facts{"amount": t.Money(m.Amount, m.Currency), "provider": casetext.ProviderName(t.Locale, provider), "day": t.Day(m.UpdatedAt)}
+}
+
+// addOpenRefunds adds to a summary where the refunds without a result stand. Those in the same state at one provider
+// are added up. Next describes the automatic ones that await their acceptance.
+func (t describer) addOpenRefunds(summary Line) Line {
+	type group struct {
+		text     i18n.Text
+		provider string
+	}
+	var groups []group
+	sums := map[group]int64{}
+	for _, refund := range t.order.Refunds {
+		of := group{isUnconfirmed, t.providerOf(refund)}
+		switch {
+		case !refund.IsOpen(), refund.AwaitsAcceptance(), refund.Destination == "merchant":
+			continue
+		case refund.Destination == "waiting":
+			of.text = isStranded
+		case refund.IsQueued():
+			of.text = isQueued
+		case refund.Status == "pending" && t.order.PaidChargeID == nil:
+			continue // addExtraPayments has said so.
+		case refund.Status == "pending":
+			of.text = isOnItsWay
+		}
+		if sums[of] == 0 {
+			groups = append(groups, of)
+		}
+		sums[of] += refund.Amount
+	}
+	for _, of := range groups {
+		summary.Text += t.Format(of.text, i18n.Facts{
+			"amount": t.Money(sums[of], t.order.Currency), "provider": casetext.ProviderName(t.Locale, of.provider),
+		})
+	}
+	return summary
 }
 
 // disputed returns the total amount of the order's open and lost disputes, and the summary text that describes them.

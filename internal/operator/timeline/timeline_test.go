@@ -40,8 +40,9 @@ func TestSummarize(t *testing.T) {
 		"Paid ¥12.34 with Alipay on 20 December.":                           paid + `}`,
 		"Paid ¥12.34 with Alipay on 20 December; ¥2.00 of it was refunded.": paid + `,"payments":[{"charge_id":"c1","refunded":200}]}`,
 		"Paid ¥12.34 with Alipay on 20 December, and refunded in full.":     paid + `,"payments":[{"charge_id":"c1","refunded":1234}]}`,
-		"Paid ¥12.34 with Alipay on 20 December. A refund of ¥2.00 is not complete yet.": paid +
-			`,"payments":[{"charge_id":"c1","underway":150,"stranded":50}]}`,
+		"Paid ¥12.34 with Alipay on 20 December. A refund of ¥2.00 is on its way: Alipay is working on it.": paid +
+			`,"refunds":[{"refund_id":"r1","charge_id":"c1","status":"pending","amount":150},
+			{"refund_id":"r2","charge_id":"c1","status":"pending","amount":50},{"status":"failed","amount":1}]}`,
 		"Paid ¥12.34 with Alipay on 20 December. The buyer disputes it, and the bank took ¥12.34 back.": paid +
 			`,"disputes":[{"status":"pending","amount":1234},{"status":"failed","amount":900}]}`,
 		"Paid ¥12.34 with Alipay on 20 December. The buyer also paid ¥12.34 with WeChat Pay, which this order did not need.": strings.Replace(paid,

@@ -29,7 +29,8 @@ BEGIN
         'refunded', coalesce(v_account.refunded + v_account.underway + v_account.stranded, 0),
         'disputed', coalesce(v_account.lost + v_account.contested, 0), 'lost', coalesce(v_account.lost, 0),
         'underway', (v_account.underway + v_account.stranded > 0) IS TRUE, 'submitted', v_charge.submitted IS TRUE,
-        'written_off', coalesce(v_account.written_off, 0));
+        'written_off', coalesce(v_account.written_off, 0),
+        'version', payments.derive_order_version(p_order => v_order));
 
     IF v_account.case_id = p_case_id THEN
         -- Only Go knows which failures are final, so it gets the latest code and revises the action.
@@ -55,6 +56,7 @@ BEGIN
             'retrying', v_account.running > 0 AND v_account.owed <= v_account.awaited,
             'manual', v_case.detail ? 'manual' AND v_account.can_deliver,
             'charge_id', v_account.charge_id, 'failure_code', v_failed.failure_code,
+            'failure_message', v_failed.failure_message,
             'later', coalesce(cardinality(v_later) * v_failed.amount, 0), 'later_refunds', v_later,
             'unknown_remainder', v_account.hold IN ('refunded_at_provider', 'unconfirmed') IS TRUE,
             'earlier', (SELECT jsonb_agg(jsonb_build_object('kind', c.kind, 'resolved_by', c.resolved_by,

@@ -13,7 +13,8 @@ CREATE OR REPLACE FUNCTION payments.operator_deliver_order(
     p_amount   bigint,
     p_actor    text,
     p_reason   text,
-    p_owed     bigint DEFAULT 0
+    p_owed     bigint DEFAULT 0,
+    p_seen     text DEFAULT NULL
 )
 RETURNS text
 LANGUAGE plpgsql
@@ -39,7 +40,8 @@ BEGIN
         WHEN v_account.status = 'paid' AND NOT v_account.can_deliver THEN 'exists'
         WHEN v_account.can_deliver IS NOT TRUE THEN 'undeliverable'
         WHEN (coalesce(v_account.case_id, 0), v_account.remainder, greatest(v_account.unsent, 0))
-             IS DISTINCT FROM (p_case_id, p_amount, p_owed) THEN 'changed'
+             IS DISTINCT FROM (p_case_id, p_amount, p_owed)
+             OR p_seen <> payments.derive_order_version(p_order => v_order) THEN 'changed'
         -- The database may have lost a refund of this payment.
         WHEN payments.needs_lookup(p_merchant => p_merchant, p_order_id => p_order_id, p_provider => '*')
             THEN 'recovering'
@@ -85,12 +87,12 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.operator_deliver_order(text, text, bigint, bigint, text, text, bigint) IS
+COMMENT ON FUNCTION payments.operator_deliver_order(text, text, bigint, bigint, text, text, bigint, text) IS
 'For operators: withdraws a debt or ends a hold, journalled as operator_deliver_order.
 Only the first outcome changes anything:
   delivered      the order is deliverable. If it was not, the shop gets order_deliverable or order_confirmation.
   exists         the order is deliverable already, and owes nothing.
   undeliverable  the order is unknown, unpaid, refused, disputed or returned, or another open case withholds it.
-  changed        the account differs from p_case_id, p_amount or p_owed.
-recovering     the order awaits its look-up in a recovery window.
+  changed        the account differs from p_case_id, p_amount or p_owed, or the order''s version from p_seen.
+  recovering     the order awaits its look-up in a recovery window.
 Raises IK014 for arguments out of range.';

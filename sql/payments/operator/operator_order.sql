@@ -15,15 +15,14 @@ DECLARE
     v_cases     jsonb;
     v_story     jsonb;
     v_next      record;
+    v_version   text;
 BEGIN
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.order_id = p_order_id AND (o.merchant = p_merchant OR p_merchant IS NULL AND NOT o.listed);
     IF NOT FOUND THEN
         RETURN NULL;
     END IF;
-    -- Read the refunded sum before the list of refunds, so that every refund in the sum is also in the list. This
-    -- matters when an operator double-clicks the refund button. The second request must find the first click's refund
-    -- in the list. If it saw a higher sum without that refund, the console would report that somebody else had
-    -- refunded the order.
+    -- The version comes first, so that it is never newer than the facts beside it.
+    v_version := payments.derive_order_version(p_order => v_order);
     v_payments := ARRAY(SELECT a FROM payments.list_payments(p_order => v_order) AS a);
     v_own := CASE WHEN v_order.paid_charge_id IS NOT NULL THEN v_payments[1] END;
     SELECT coalesce(jsonb_object_agg(k.kind || 's', k.list), '{}') INTO v_movements
@@ -50,7 +49,7 @@ BEGIN
         'undeliverable_reason', CASE WHEN v_order.refused_at IS NOT NULL THEN 'refused'
                                      WHEN v_order.paid_charge_id IS NULL THEN 'unpaid' ELSE v_own.reason END,
         'refunding', coalesce(v_own.underway + v_own.stranded, 0), 'refund_due_at', v_next.due_at,
-        'next_step', v_next.step, 'kept_by', v_next.kept_by,
+        'next_step', v_next.step, 'kept_by', v_next.kept_by, 'version', v_version,
         'hold', CASE WHEN v_own.can_deliver THEN jsonb_build_object(
             'case_id', coalesce(v_own.case_id, 0), 'amount', v_own.remainder, 'owed', greatest(v_own.unsent, 0)) END,
         'refundable', coalesce(v_own.refundable, 0), 'payments', v_payments, 'cases', v_cases, 'story', v_story);

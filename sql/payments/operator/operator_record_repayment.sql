@@ -18,7 +18,8 @@ CREATE OR REPLACE FUNCTION payments.operator_record_repayment(
     p_reason    text,
     p_reversals int DEFAULT NULL,
     p_dry_run   boolean DEFAULT false,
-    p_charge_id text DEFAULT NULL
+    p_charge_id text DEFAULT NULL,
+    p_seen      text DEFAULT NULL
 )
 RETURNS jsonb
 LANGUAGE plpgsql
@@ -81,6 +82,7 @@ BEGIN
         WHEN p_charge_id <> ALL (v_payments) THEN 'charge_unknown'
         WHEN v_row.origin <> 'manual' OR v_row.amount <> p_amount OR v_row.of_id <> p_charge_id THEN 'reference_used'
         WHEN v_row.movement_id IS NOT NULL THEN 'exists'
+        WHEN p_seen <> payments.derive_order_version(p_order => v_order) THEN 'changed'
         -- A late repeat of the original call must not undo its reversal.
         WHEN v_reversed.has_amount AND p_reversals IS DISTINCT FROM v_reversed.times THEN 'reference_used'
         WHEN p_charge_id IS NULL AND cardinality(v_debts) > 1 THEN 'charge_needed'
@@ -124,15 +126,17 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.operator_record_repayment(text, text, text, bigint, text, text, int, boolean, text) IS
+COMMENT ON FUNCTION payments.operator_record_repayment(
+    text, text, text, bigint, text, text, int, boolean, text, text) IS
 'For operators: records a repayment that was made outside the provider, once per order and p_reference, such as the bank''s number of the
 transfer. It moves no money, and is journalled as operator_record_repayment. Only the first "outcome" changes anything:
   recorded            "refund_id" is a successful refund of "charge_id", whose refunds of "pending" may still succeed.
   exists              it was recorded before.
   reference_used      the reference has another amount or payment, or this very repayment was reversed.
   charge_needed       several payments have a debt, so p_charge_id must name one.
-charge_unknown      p_charge_id is no payment of this order.
-exceeds_payment     it alone is more than the payment.
-order_not_paid      the order has no payment, or does not exist.
+  changed             the order''s version is not p_seen.
+  charge_unknown      p_charge_id is no payment of this order.
+  exceeds_payment     it alone is more than the payment.
+  order_not_paid      the order has no payment, or does not exist.
 A reversed reference can be used again. For the same amount, p_reversals must say how often it has been reversed.
 p_dry_run only returns the outcome. Raises IK014 for arguments out of range.';

@@ -11,7 +11,6 @@ SET enable_seqscan = off
 AS $function$
 DECLARE
     v_charge_id text;
-    v_merchant  text;
 BEGIN
     IF p_actor IS NULL OR char_length(btrim(p_actor)) NOT BETWEEN 1 AND 255 THEN
         RAISE EXCEPTION 'p_actor must name who does it, in 1 to 255 characters' USING ERRCODE = 'IK014';
@@ -19,17 +18,16 @@ BEGIN
     IF char_length(btrim(p_reason)) > 1000 THEN
         RAISE EXCEPTION 'p_reason must have at most 1000 characters' USING ERRCODE = 'IK014';
     END IF;
-    SELECT o.merchant INTO v_merchant
-      FROM payments.orders AS o WHERE o.order_id = p_order_id AND (o.merchant = p_merchant OR p_merchant IS NULL AND NOT o.listed);
+    SELECT o.paid_charge_id INTO v_charge_id
+      FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     IF NOT FOUND THEN
         RETURN;
     END IF;
-    SELECT o.paid_charge_id INTO v_charge_id FROM payments.orders AS o WHERE o.merchant = v_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     PERFORM 1 FROM payments.journal AS j
-     WHERE j.merchant = v_merchant AND j.order_id = p_order_id AND j.event = 'operator_refund' AND j.detail ->> 'refund_id' = p_refund_id;
+     WHERE j.merchant = p_merchant AND j.order_id = p_order_id AND j.event = 'operator_refund' AND j.detail ->> 'refund_id' = p_refund_id;
     IF NOT FOUND THEN
         INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
-        VALUES (v_merchant, p_order_id, v_charge_id, 'operator_refund',
+        VALUES (p_merchant, p_order_id, v_charge_id, 'operator_refund',
                 jsonb_strip_nulls(jsonb_build_object('refund_id', p_refund_id, 'actor', btrim(p_actor), 'reason', nullif(btrim(p_reason), ''))),
                 clock_timestamp());
     END IF;

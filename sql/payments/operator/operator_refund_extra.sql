@@ -2,7 +2,8 @@
 -- `--second-payment refund` would have made. The case is resolved when the provider accepts it.
 --
 -- Locks: the order, then the case, then the refund.
-CREATE OR REPLACE FUNCTION payments.operator_refund_extra(p_merchant text, p_case_id bigint, p_returned bigint, p_actor text)
+CREATE OR REPLACE FUNCTION payments.operator_refund_extra(
+    p_merchant text, p_case_id bigint, p_returned bigint, p_actor text, p_seen text DEFAULT NULL)
 RETURNS jsonb
 LANGUAGE plpgsql
 VOLATILE
@@ -31,7 +32,8 @@ BEGIN
         WHEN v_case.resolved_at IS NOT NULL THEN 'resolved'
         WHEN v_state ->> 'extra' IS NULL THEN 'gone'
         WHEN v_state ->> 'extra' <> 'refundable' THEN v_state ->> 'extra'
-        WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned THEN 'changed'
+        WHEN (v_state ->> 'returned')::bigint IS DISTINCT FROM p_returned
+             OR p_seen <> v_state ->> 'version' THEN 'changed'
         -- If the charge began before a loss of commits, a refund of either of the order's two payments may have been
         -- lost. So always refuse the request during the minimum length of the recovery window. After that, the window
         -- stays open only for unfinished checks (narrowed_at is set). Then refuse only if payonce still has to look up
@@ -52,14 +54,14 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.operator_refund_extra(text, bigint, bigint, text) IS
+COMMENT ON FUNCTION payments.operator_refund_extra(text, bigint, bigint, text, text) IS
 'For operators: refunds the payment that a second_payment or paid_after_close case is about. p_returned is "returned" of the case''s state,
 as the operator saw it. Only the first "outcome" changes anything:
   queued       the reconciler sends "refund_id".
   underway     a refund of that payment has no final status yet.
   resolved     the case is closed.
   at_provider  payonce cannot refund this payment safely.
-  changed      the order''s own payment has been refunded or disputed since.
+  changed      the order''s own payment has been refunded or disputed since, or the order''s version is not p_seen.
   recovering   a recovery window is open.
   gone         there is no such case, or it is about no extra payment.
 Raises IK014 without an actor.';

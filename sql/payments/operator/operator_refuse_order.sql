@@ -5,7 +5,8 @@ CREATE OR REPLACE FUNCTION payments.operator_refuse_order(
     p_merchant text,
     p_order_id text,
     p_actor    text,
-    p_reason   text
+    p_reason   text,
+    p_seen     text DEFAULT NULL
 )
 RETURNS text
 LANGUAGE plpgsql
@@ -24,6 +25,9 @@ BEGIN
     SELECT * INTO v_order
       FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     IF FOUND AND v_order.refused_at IS NULL THEN
+        IF p_seen <> payments.derive_order_version(p_order => v_order) THEN
+            RETURN 'changed';
+        END IF;
         INSERT INTO payments.journal (merchant, order_id, event, detail, at)
         VALUES (p_merchant, p_order_id, 'operator_refuse_order',
                 jsonb_build_object('actor', btrim(p_actor), 'reason', btrim(p_reason)), clock_timestamp());
@@ -33,6 +37,6 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.operator_refuse_order(text, text, text, text) IS
+COMMENT ON FUNCTION payments.operator_refuse_order(text, text, text, text, text) IS
 'For operators: refuses an order, journalled as operator_refuse_order. Returns refused; exists, if it was refused
-before; or order_unknown. Raises IK014 for arguments out of range.';
+before; changed, if its version is not p_seen; or order_unknown. Raises IK014 for arguments out of range.';

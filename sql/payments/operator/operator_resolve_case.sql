@@ -5,10 +5,10 @@
 --
 -- Locks: the order, then the case.
 CREATE OR REPLACE FUNCTION payments.operator_resolve_case(
-    p_case_id  bigint,
-    p_actor    text,
-    p_reason   text,
-    p_at_stake bigint DEFAULT NULL
+    p_case_id bigint,
+    p_actor   text,
+    p_reason  text,
+    p_seen    text DEFAULT NULL
 )
 RETURNS text
 LANGUAGE plpgsql
@@ -29,7 +29,9 @@ BEGIN
       FROM payments.orders AS o WHERE o.merchant = v_case.merchant AND o.order_id = v_case.order_id FOR NO KEY UPDATE;
     SELECT * INTO v_case FROM payments.cases AS c WHERE c.merchant = v_case.merchant AND c.case_id = p_case_id;
     SELECT * INTO v_account FROM payments.list_payments(p_order => v_order) AS a WHERE a.case_id = p_case_id;
-    IF v_account.has_case AND v_account.at_stake <> p_at_stake THEN
+    IF v_order.order_id IS NOT NULL AND v_case.resolved_at IS NULL
+        AND p_seen <> payments.derive_order_version(p_order => v_order)
+    THEN
         RETURN 'changed';
     ELSIF v_case.kind = 'payment_reversed' AND v_case.resolved_at IS NULL THEN
         PERFORM payments.open_account(
@@ -58,11 +60,11 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.operator_resolve_case(bigint, text, text, bigint) IS
+COMMENT ON FUNCTION payments.operator_resolve_case(bigint, text, text, text) IS
 'For operators: resolves a case for p_actor, journalled as operator_resolve_case with p_reason. It moves no money.
 Returns:
   resolved  it is no longer open.
   ended     it was resolved before; nothing changed.
-  changed   it would write off another amount than p_at_stake, which the operator saw; nothing changed.
+  changed   the version of its order is not p_seen, which the operator saw; nothing changed.
   gone      there is no such case.
 Raises IK014 for arguments out of range.';

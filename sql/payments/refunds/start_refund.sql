@@ -23,7 +23,8 @@ CREATE OR REPLACE FUNCTION payments.start_refund(
     p_listed       text DEFAULT NULL,
     p_queried      text DEFAULT NULL,
     p_lost_waits   jsonb DEFAULT NULL,
-    p_pays_debt    boolean DEFAULT false
+    p_pays_debt    boolean DEFAULT false,
+    p_seen         text DEFAULT NULL
 )
 RETURNS payments.movement_result
 LANGUAGE plpgsql
@@ -87,6 +88,12 @@ BEGIN
             OR p_refund_id IS NULL AND m.amount = p_amount AND (m.idempotency_key = p_key OR m.key_hash = md5(p_key)))
      ORDER BY m.created_at DESC
      LIMIT 1;
+    -- A request that has started this refund has changed the version itself.
+    IF p_seen IS NOT NULL AND (v_row.idempotency_key IS DISTINCT FROM p_key OR v_row.failure_kind = 'unsent')
+        AND p_seen <> payments.derive_order_version(p_order => v_order)
+    THEN
+        RETURN payments.reject_request(p_request => v_request, p_outcome => 'changed', p_attempt => NULL);
+    END IF;
     IF (v_row.movement_id IS NULL OR v_row.origin IN ('external', 'legacy') OR v_row.status = 'failed') AND v_charge.movement_id IS NOT NULL THEN
         v_adopted := payments.adopt_refund(p_charge => v_charge, p_request => v_request, p_current => v_row, p_prefix => v_prefix);
         IF v_adopted.movement_id IS NOT NULL THEN
@@ -178,7 +185,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, text, bigint, jsonb, jsonb, interval, interval, boolean, text, jsonb,
-                                          text, text, jsonb, boolean) IS
+                                          text, text, jsonb, boolean, text) IS
 'Claims the key and starts a refund of a paid order. Without p_refund_id, one is derived. Outcomes beside those of guard.claim:
   claimed                 as in start_charge. movement is the refund, and payment its charge.
   query_first             query movement at its provider, call record_evidence, and call again with its ID as p_queried.
@@ -195,6 +202,7 @@ COMMENT ON FUNCTION payments.start_refund(text, text, text, bytea, text, text, t
   refund_exists           the refund was made under another key, see movement; or it has failed, and is no longer owed.
   refund_in_progress      another refund of the order has no result yet, or is too recent; retry after retry_after_ms.
   charge_disputed         the payment is disputed.
+  changed                 the order''s version is not p_seen, which only the console passes.
 After all but claimed, the key is free again. p_accounts: {account: {"prefix": text}}. p_token: random,
 and the same when p_again says that the response to this same call was lost. p_gaps: {provider: least interval between two refunds
 of one payment}. p_lost_waits: as p_waits of weigh_loss.

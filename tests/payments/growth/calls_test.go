@@ -242,6 +242,7 @@ func (s *shop) listConsoleCalls() (calls []call) {
 	_, day := splitSample(samples["day"][0])
 	repaid, refundID := s.pay(), "rf_"+strings.Repeat("0", 32)
 	s.exec("SELECT payments.operator_record_repayment('shop', $1, 'bank', 100, 'ann', 'asked')", repaid)
+	seen := "&seen=" + s.read("SELECT payments.operator_order('"+order+"', 'shop') ->> 'version'")
 	// The queries of each page. If the first is empty, the filters in the form of the page are added.
 	pages := map[string][]string{
 		"": {""}, "/live": {""}, "/in-doubt": {""}, "/upkeep": {""}, "/keys": {""}, "/keys/apply": {""}, "/login": {""},
@@ -252,7 +253,8 @@ func (s *shop) listConsoleCalls() (calls []call) {
 			"resolved of shop on a day|state=resolved&merchant=shop&day=" + day},
 		"/key":   {"old|scope=shop&key=key-o003"},
 		"/order": {"old|id=" + order}, "/reverse-repayment": {"new|reference=bank&order=" + repaid},
-		"/refund":                    {"old|left=700&amount=1&reason=x&order=" + order + "&refund=" + refundID},
+		"/refund":                    {"old|amount=1&reason=x&order=" + order + "&refund=" + refundID + seen},
+		"/repayment":                 {"old|amount=1&reason=x&reference=T&order=" + order + seen},
 		"/{decision:deliver|refuse}": {"old|order=" + order},
 		// These read no order, or show one that /order or /statements shows too.
 		"/": nil, "/assets/{name}": nil, "/refund-extra": nil, "/statements/undo": nil,

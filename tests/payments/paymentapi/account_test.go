@@ -192,7 +192,7 @@ func TestWriteOffIsRefusedIfTheDebtHasGrown(t *testing.T) {
 	p.rejectRefund("r1", 300)
 	seen := p.readOrder().Cases[0]
 	p.rejectRefund("r2", 200)
-	outcome, err := p.desk().WriteOff(t.Context(), seen.ID, seen.State.AtStake, "Ann", "transferred 3.00")
+	outcome, err := p.desk().Expecting(seen.State.Version).ResolveCase(t.Context(), seen.ID, "Ann", "transferred 3.00")
 	require.NoError(t, err)
 	require.Equal(t, operator.CaseChanged, outcome)
 	p.expectAccount("paid", []int64{500}, "refund_failed")

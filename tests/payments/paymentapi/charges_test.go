@@ -138,7 +138,7 @@ func TestRejectedBeforeTheClaim(t *testing.T) {
 		"two objects":           {header: key("k"), body: good + good, status: 400, code: "body_malformed"},
 		"a field twice":         {header: key("k"), body: `{"amount":1,"amount":2}`, status: 400, code: "body_malformed"},
 		"bytes, not text":       {header: key("k"), body: `{"order_id":"o","provider":"alipay","amount":1,"currency":"CNY","subject":"caf` + "\xe9" + `"}`, status: 400, code: "body_malformed"},
-		"huge":                  {header: key("k"), body: `{"subject":"` + strings.Repeat("x", 70_000) + `"}`, status: 413, code: "body_too_large"},
+		"huge":                  {header: key("k"), body: `{"subject":"` + strings.Repeat("x", 512<<10) + `"}`, status: 413, code: "body_too_large"},
 		"no order id":           {header: key("k"), body: `{"provider":"alipay","amount":1,"currency":"CNY"}`, status: 400, code: "field_invalid", field: "order_id"},
 		"long order id":         {header: key("k"), body: chargeBody(strings.Repeat("o", 65), 1), status: 400, code: "field_invalid", field: "order_id"},
 		"no amount":             {header: key("k"), body: `{"order_id":"order-1","provider":"alipay","currency":"CNY"}`, status: 400, code: "field_invalid", field: "amount"},
