@@ -12,22 +12,26 @@ AS $function$
 DECLARE
     v_since   date := clock_timestamp()::date - 35;
     v_account record;
+    v_paid_at timestamptz;
+    v_ids     text[];
 BEGIN
     IF payments.get_node_role() = 'worker' THEN -- statements are on the coordinator
         RETURN;
     END IF;
     FOR v_account IN
-        WITH taken AS (DELETE FROM payments.unreviewed_imports AS u WHERE p_account IS NULL OR u.account = p_account
-                       RETURNING u.*)
-        SELECT t.provider, t.account, min(t.paid_at) AS since,
-               array_agg(t.trade_no) || array_agg(t.number) AS ids
-          FROM taken AS t GROUP BY t.provider, t.account
+        SELECT DISTINCT u.merchant, u.provider, u.account
+          FROM payments.unreviewed_imports AS u WHERE p_account IS NULL OR u.account = p_account
     LOOP
+        WITH taken AS (
+            DELETE FROM payments.unreviewed_imports AS u
+             WHERE u.merchant = v_account.merchant AND u.provider = v_account.provider AND u.account = v_account.account
+            RETURNING u.*)
+        SELECT min(t.paid_at), array_agg(t.trade_no) || array_agg(t.number) INTO v_paid_at, v_ids FROM taken AS t;
         UPDATE payments.statement_lines AS l
            SET difference = 'unsettled'
-         WHERE l.day >= v_account.since::date - 1 AND l.provider = v_account.provider AND l.account = v_account.account
+         WHERE l.day >= v_paid_at::date - 1 AND l.provider = v_account.provider AND l.account = v_account.account
            AND l.in_force AND NOT l.mirrored AND l.known IS NULL AND l.kind NOT IN ('fee', 'payout', 'other')
-           AND (l.trade_no IN (SELECT unnest(v_account.ids)) OR l.number IN (SELECT unnest(v_account.ids)));
+           AND (l.trade_no IN (SELECT unnest(v_ids)) OR l.number IN (SELECT unnest(v_ids)));
     END LOOP;
     FOR v_account IN
         SELECT DISTINCT l.provider, l.account

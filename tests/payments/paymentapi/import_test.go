@@ -380,3 +380,16 @@ func TestRejectedImportLeavesNothing(t *testing.T) {
 		reject(m.try("order1", number, ""), 403, "Merchants share")
 	})
 }
+
+func TestListedMerchantImportsOnlyOnItsOwnAccount(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	tea, cafe, books := h.newTenant("tea", "7"), h.newTenant("cafe", "7"), h.newTenant("books", "8")
+	tea.prefix, cafe.prefix, books.prefix = "t", "c", "b"
+	h.listTenants(tea, cafe, books)
+	for merchant, status := range map[*harness]int{tea.harness: 403, h: 403, books.harness: 200} {
+		m := mover{merchant, "alipay"}
+		require.Equal(t, status, m.try("order1", m.sell("OLD0001", ""), "").status)
+	}
+	require.Equal(t, "books", mover{harness: h}.list("SELECT account FROM payments.movements"))
+}
