@@ -172,9 +172,9 @@ func TestShopMovesInAndBackAsThePagePrintsIt(t *testing.T) {
 	}
 	require.Equal(t, 4, paid, "Alipay cannot close the old code, and WeChat Pay can")
 	require.Eventually(t, func() bool {
-		old.exec("UPDATE payments.movements SET due_at = now() WHERE due_at IS NOT NULL")
+		_, errDue := s.db.Exec(ctx, "UPDATE payments.movements SET due_at = now() WHERE due_at IS NOT NULL")
 		_, err := s.reconcile.Once(ctx)
-		return err == nil && s.sumLedger("CODEALI") == 5800 && read("CODEWX") == "{true 0 0 0}"
+		return errDue == nil && err == nil && s.sumLedger("CODEALI") == 5800 && read("CODEWX") == "{true 0 0 0}"
 	}, time.Minute, 100*time.Millisecond)
 	for _, order := range []string{"OLDALI00", "OLDWX00", "OLDUSD00", "CODEALI", "CODEWX", "CODELATE"} {
 		require.EqualValues(t, 5800, s.sumLedger(order), order)

@@ -5,9 +5,10 @@ LANGUAGE plpgsql
 STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
 AS $function$
 BEGIN
-    RETURN EXISTS (SELECT 1 FROM payments.api_keys AS k WHERE k.merchant <> p_except);
+    RETURN EXISTS (SELECT 1 FROM payments.api_keys AS k WHERE k.key_hash > '' AND k.merchant <> p_except);
 END;
 $function$;
 

@@ -54,7 +54,8 @@ BEGIN
     UPDATE payments.movements AS m
        SET created_at = p_charge.created_at,
            updated_at = CASE WHEN m.status = 'pending' THEN m.updated_at ELSE p_charge.created_at END
-     WHERE m.merchant = p_charge.merchant AND m.movement_id = ANY (v_added);
+     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id
+       AND (m.movement_id = ANY (v_added)) IS TRUE;
     PERFORM payments.note_late_change(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id,
                                       p_started_at => p_charge.created_at, p_reindex => false);
 
