@@ -10,26 +10,29 @@ SET enable_seqscan = off
 SET jit = off
 AS $function$
 DECLARE
-    v_since   date := clock_timestamp()::date - 35;
-    v_account record;
-    v_paid_at timestamptz;
-    v_ids     text[];
+    v_since    date := clock_timestamp()::date - 35;
+    v_account  record;
+    v_merchant text;
+    v_provider text;
+    v_name     text;
+    v_paid_at  timestamptz;
+    v_ids      text[];
 BEGIN
     IF payments.get_node_role() = 'worker' THEN -- statements are on the coordinator
         RETURN;
     END IF;
-    FOR v_account IN
+    FOR v_merchant, v_provider, v_name IN
         SELECT DISTINCT u.merchant, u.provider, u.account
           FROM payments.unreviewed_imports AS u WHERE p_account IS NULL OR u.account = p_account
     LOOP
         WITH taken AS (
             DELETE FROM payments.unreviewed_imports AS u
-             WHERE u.merchant = v_account.merchant AND u.provider = v_account.provider AND u.account = v_account.account
+             WHERE u.merchant = v_merchant AND u.provider = v_provider AND u.account = v_name
             RETURNING u.*)
         SELECT min(t.paid_at), array_agg(t.trade_no) || array_agg(t.number) INTO v_paid_at, v_ids FROM taken AS t;
         UPDATE payments.statement_lines AS l
            SET difference = 'unsettled'
-         WHERE l.day >= v_paid_at::date - 1 AND l.provider = v_account.provider AND l.account = v_account.account
+         WHERE l.day >= v_paid_at::date - 1 AND l.provider = v_provider AND l.account = v_name
            AND l.in_force AND NOT l.mirrored AND l.known IS NULL AND l.kind NOT IN ('fee', 'payout', 'other')
            AND (l.trade_no IN (SELECT unnest(v_ids)) OR l.number IN (SELECT unnest(v_ids)));
     END LOOP;
