@@ -141,7 +141,7 @@ func TestRetryOfAReversedRepaymentDoesNotRepeatTheRefundBesideIt(t *testing.T) {
 		for _, endsFirst := range []bool{true, false} {
 			t.Run(fmt.Sprint(repaid, " refund ends first ", endsFirst), func(t *testing.T) {
 				t.Parallel()
-				forEachMethod(t, []payMethod{stripeElement, wechatQR}, func(t *testing.T, p *purchase) {
+				forEachMethod(t, []payMethod{stripeElement, wechatQR}, func(_ *testing.T, p *purchase) {
 					p.complete()
 					p.startHangingRefund(300)
 					id := p.recordRepayment("transfer-1", int64(repaid)).RefundID

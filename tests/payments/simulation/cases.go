@@ -154,7 +154,7 @@ func (w *world) isTrueExcess(c ledger.Case) bool {
 	switch {
 	case t == nil:
 		return false
-	case c.Detail.Excess <= t.doubtful+max(t.sumReceived()-t.Paid, 0) && !(t.disputeLost && c.ResolvedAt == nil):
+	case c.Detail.Excess <= t.doubtful+max(t.sumReceived()-t.Paid, 0) && (!t.disputeLost || c.ResolvedAt != nil):
 		return true
 	case !t.everLost: // Lost commits can lose the promise of a refund that recovery finds.
 		return w.hasLostCommits(t.order)
