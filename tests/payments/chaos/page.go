@@ -45,7 +45,7 @@ func Page(page, dir string) (string, error) {
 
 // figures renders the page's tables.
 func figures(reports []Report) string {
-	return renderRuns(reports) + "\n" + renderFaults(reports) + "\n" + renderInvariants(reports)
+	return renderRuns(reports) + "\n" + renderFaults(reports)
 }
 
 // renderRuns renders a table with a column for each run.
@@ -71,6 +71,10 @@ func renderRuns(reports []Report) string {
 	row("requests checked", func(r Report) any { return r.Requests })
 	row("orders", func(r Report) any { return r.Orders })
 	row("faults injected", func(r Report) any { return r.FaultCount() })
+	row("violations / checks of invariants", func(r Report) any {
+		checks, violations := countVerdicts(r)
+		return fmt.Sprintf("%d / %d", violations, checks)
+	})
 	row("[tolerated deviations](#tolerated-deviations)", func(r Report) any { return len(r.Exemptions) })
 	return out.String()
 }
@@ -94,23 +98,10 @@ func renderFaults(reports []Report) string {
 	return out.String()
 }
 
-// renderInvariants renders how often the runs checked each invariant, and how often it was violated.
-func renderInvariants(reports []Report) string {
-	var invariants []string
-	checks, violations := map[string]int{}, map[string]int{}
-	for _, r := range reports {
-		for _, v := range r.Verdicts {
-			if !slices.Contains(invariants, v.Invariant) {
-				invariants = append(invariants, v.Invariant)
-			}
-			checks[v.Invariant] += v.Checks
-			violations[v.Invariant] += len(v.Violations)
-		}
+// countVerdicts returns how often a run checked its invariants, and how often one was violated.
+func countVerdicts(r Report) (checks, violations int) {
+	for _, v := range r.Verdicts {
+		checks, violations = checks+v.Checks, violations+len(v.Violations)
 	}
-	var out strings.Builder
-	out.WriteString("| invariant | checks, in all runs | violations |\n| --- | ---: | ---: |\n")
-	for _, invariant := range invariants {
-		fmt.Fprintf(&out, "| %s | %d | %d |\n", invariant, checks[invariant], violations[invariant])
-	}
-	return out.String()
+	return checks, violations
 }
