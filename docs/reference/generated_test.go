@@ -23,7 +23,8 @@ const conventions = "This page is generated from [openapi.yaml](../../internal/a
 	"A test sends each example to a server with the [simulator](../psp/simulator.md). The examples leave out " +
 	"`Authorization` and `Content-Type`, and show one fixed time. `…` stands for text that varies or is long.\n\n" +
 	"A field in bold is required. In a request, a field that is `null` counts as absent. " +
-	"The limits after a type bound an integer's value, or the length of a string or list. A time is in RFC 3339."
+	"The limits after a type bound an integer's value, or the length of a string or list. A time is in RFC 3339. " +
+	"The last page of a list has no `next`, except for [events](../webhooks.md#polling-for-events)."
 
 // The page describes these parts of openapi.yaml once, instead of with each route that has them.
 var (
@@ -142,11 +143,12 @@ func describeCommonParts(document node) []string {
 	}
 }
 
-// isObject reports whether a schema has a section under Objects. A request's fields are listed with its route instead.
+// isObject reports whether a schema has a section under Objects. Requests and pages are described with their routes.
 func isObject(schema node) bool { return hasSection(schema.refName(), schema) }
 
 func hasSection(name string, schema node) bool {
-	return name != "" && !strings.HasSuffix(name, "Request") && schema.get("properties").exists()
+	isInline := strings.HasSuffix(name, "Request") || strings.HasSuffix(name, "Page")
+	return name != "" && !isInline && schema.get("properties").exists()
 }
 
 func describeObjects(document node) []string {

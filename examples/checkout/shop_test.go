@@ -69,7 +69,7 @@ func TestNetworkOffAndOn(t *testing.T) {
 }
 
 // The buyer opens WeChat Pay's QR code, switches to Alipay, and then pays in WeChat after all. This is a variant of
-// FF-43 in docs/reference/development.md.
+// FF-43 in tests/fault-patterns.md.
 func TestAnotherWayFF43(t *testing.T) {
 	t.Parallel()
 	b := open(t).buyer("en")

@@ -1,7 +1,7 @@
 package doctor
 
 import (
-	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/payonce/payonce/internal/testkit/generated"
@@ -9,11 +9,17 @@ import (
 
 func TestGeneratedFindings(t *testing.T) {
 	t.Parallel()
-	var rows [][]string
-	for _, code := range Codes() {
-		entry := catalogue[code]
-		rows = append(rows, []string{"`" + string(code) + "`", fmt.Sprint(entry.severity), entry.why, entry.do})
+	var blocks []string
+	for _, severity := range []Severity{Problem, Warning, Note} {
+		var rows [][]string
+		for _, code := range Codes() {
+			if entry := catalogue[code]; entry.severity == severity {
+				rows = append(rows, []string{"`" + string(code) + "`", entry.why, entry.do})
+			}
+		}
+		name := string(severity)
+		blocks = append(blocks, "## "+strings.ToUpper(name[:1])+name[1:]+"s",
+			generated.Table([]string{"finding", "why it matters", "what to do"}, rows))
 	}
-	generated.Page(t, "doctor", "Findings of `payonce doctor`",
-		generated.GroupedTable([]string{"finding", "severity", "why it matters", "what to do"}, rows))
+	generated.Page(t, "doctor", "Findings of `payonce doctor`", blocks...)
 }

@@ -231,7 +231,7 @@ func TestEventOfEachStatus(t *testing.T) {
 		"closed unpaid": {with("trade_status", "TRADE_CLOSED"), psp.EventClosed, paidKey + ":TRADE_CLOSED", 0},
 		"finished":      {with("trade_status", "TRADE_FINISHED"), psp.EventFinished, paidKey + ":TRADE_FINISHED", 0},
 		// TRADE_FINISHED arrives three months after the payment. It still carries the fields of an earlier refund, but
-		// must not count as a refund (FF-24 in docs/reference/development.md).
+		// must not count as a refund (FF-24 in tests/fault-patterns.md).
 		"finished after a refund": {
 			with("trade_status", "TRADE_FINISHED", "refund_fee", "3.00", "out_biz_no", "r1", "gmt_refund", at["gmt_refund"]),
 			psp.EventFinished, paidKey + ":TRADE_FINISHED", 0,

@@ -292,7 +292,7 @@ func TestRefundedPaymentWasPaid(t *testing.T) {
 // the paid amount differs from the order's. With these codes, 2C2P's amount may still equal the order's, or be
 // unreadable. The adapter then reports a paid amount of zero, to force a case.
 //
-// A late payment (5017) counts as a normal payment (FF-51 in docs/reference/development.md).
+// A late payment (5017) counts as a normal payment (FF-51 in tests/fault-patterns.md).
 func TestQueryOfAPaymentThatIsNotAsAsked(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

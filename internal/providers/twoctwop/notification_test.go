@@ -156,7 +156,7 @@ func TestRefundNotifications(t *testing.T) {
 
 // A webhook's code may say that the payment does not match the request, or its amount may be unreadable. The adapter
 // then reports a payment of an unknown amount, so that the caller opens a case (FF-51 in
-// docs/reference/development.md).
+// tests/fault-patterns.md).
 func TestPaidOtherwise(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

@@ -105,7 +105,7 @@ func TestNotifications(t *testing.T) {
 	require.Len(t, simulator.Ledger(), 2)
 }
 
-// The acknowledgement must have exactly these bytes (FF-26 in docs/reference/development.md).
+// The acknowledgement must have exactly these bytes (FF-26 in tests/fault-patterns.md).
 func TestFF26_WeChatAcknowledgement(t *testing.T) {
 	t.Parallel()
 	provider, _, _ := setup(t, nil)

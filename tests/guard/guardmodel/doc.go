@@ -31,5 +31,5 @@
 // a pause point or a seeded bug), a test edits the function's definition in a copy
 // of the database, and fails if the text to replace is not found.
 //
-// Names such as FF-03 refer to docs/reference/development.md.
+// Names such as FF-03 refer to tests/fault-patterns.md.
 package guardmodel

@@ -18,7 +18,7 @@ import (
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-const upgradePage = "upgrading-postgresql.md"
+const upgradePage = "upgrading.md"
 
 // Orders that were paid before a major upgrade, and are refused after it, are refunded without a person.
 func TestMajorUpgradeOfPostgreSQL(t *testing.T) {
