@@ -19,6 +19,7 @@ var (
 		"docs/charged-but-no-order", "docs/own-table", "docs/README", "docs/going-live",
 		"docs/client", "docs/install", "docs/faq",
 		"docs/own-table-payment-codes", "docs/moving-in",
+		"docs/orders", "docs/webhooks", "docs/support", "docs/middleware", "docs/reconciling",
 	}
 	arrows = regexp.MustCompile(`\w+-+>>\w+`)
 	// quickStarts are the pages of which only the beginning is translated.
@@ -41,7 +42,7 @@ func TestGeneratedTranslations(t *testing.T) {
 	for _, name := range slices.Concat(translated, quickStarts) {
 		english, chinese := readBothLanguages(t, name)
 		blocks, places := fences.FindAllString(english, -1), fences.FindAllString(chinese, -1)
-		require.NotEmpty(t, places, name)
+		require.Equal(t, len(blocks) > 0, len(places) > 0, name)
 		require.LessOrEqual(t, len(places), len(blocks), name)
 		if slices.Contains(translated, name) {
 			require.Len(t, places, len(blocks), "%s: add an empty code block to the Chinese page, and run `make generate`", name)

@@ -37,8 +37,8 @@ func TestDocsNameKnownProblems(t *testing.T) {
 		switch name := code[1]; name {
 		case "same_key", "new_key", "changed_request":
 			require.Contains(t, problems, "| `"+name+"` |")
-		case "charge_id", "expires_at", "next_action", "payable_until",
-			"payment_status", "undeliverable_reason", "under_review":
+		case "expires_at", "next_action", "on_hand", "order_id", "out_trade_no", "payable_until",
+			"payment_status", "trade_no", "transaction_id", "under_review":
 		default:
 			require.Contains(t, problems, "\n## "+name+"\n")
 		}

@@ -62,6 +62,7 @@ record Queue(Billing billing) {
 func TestJavaReadme(t *testing.T) {
 	t.Parallel()
 	const page, spring = "clients/java/README.md", "clients/java/docs/spring.md"
+	const setup = "clients/java/docs/setup.md"
 	p := newProject(t)
 	cache, err := clientapps.FindMavenCache(t.Context(), findRoot(t))
 	require.NoError(t, err)
@@ -83,7 +84,7 @@ func TestJavaReadme(t *testing.T) {
 	p.write("src/main/java/shop/Guests.java", p.readBlock(spring, "class Guests"))
 	p.write("src/main/java/shop/Billing.java", p.readBlock("clients/java/docs/jobs.md", "record Billing"))
 	p.write("src/main/java/shop/Queue.java", invoiceQueue)
-	p.write("target/classes/db/changelog/db.changelog-master.yaml", p.readBlock(spring, "databaseChangeLog"))
+	p.write("target/classes/db/changelog/db.changelog-master.yaml", p.readBlock(setup, "databaseChangeLog"))
 	boot := p.run(`grep -o 'spring-boot/[^/]*' "` + cache + `/boot4-jpa.classpath" | cut -d / -f 2`)
 	p.write("pom.xml", fmt.Sprintf(springProject, boot, p.readBlock(page, "<dependency>")))
 	p.run(p.readBlock(page, "CREATE TABLE charges"))
