@@ -36,7 +36,8 @@ BEGIN
               LEFT JOIN payments.movements AS m ON m.merchant = o.merchant AND m.order_id = o.order_id AND m.kind = 'charge'
              WHERE CASE WHEN p_charge_ids IS NULL THEN o.order_id = ANY (p_order_ids)
                         ELSE m.movement_id = ANY (p_charge_ids) END
-               AND o.merchant || chr(1) || o.order_id = ANY (v_keys)) AS r;
+               AND o.merchant || chr(1) || o.order_id = ANY (v_keys)
+            OFFSET 0) AS r; -- Citus would flatten the subquery, and to_jsonb would lose the names of its columns.
     RETURN coalesce(v_rows, '[]');
 END;
 $function$;
