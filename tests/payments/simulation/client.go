@@ -37,6 +37,7 @@ type response struct {
 	Provider     string            `json:"provider"`
 	Refunded     int64             `json:"refunded"`
 	Disputed     int64             `json:"disputed"`
+	Deliverable  bool              `json:"deliverable"`
 	Available    int64             `json:"available"`
 	ExpiresAt    time.Time         `json:"expires_at"`
 	CancelledAt  time.Time         `json:"cancelled_at"`

@@ -219,8 +219,9 @@ func (w *world) checkShop(o *order, recorded response) {
 	if final := recorded.PaidChargeID != "" || recorded.Status == "closed"; final && o.view.status != recorded.Status {
 		w.violateOrderf(o, "shop_state/status", "%s is %s; the shop has %q", o, recorded.Status, o.view.status)
 	}
-	if t := o.view.payment; t != nil && !o.view.confirmed && (t.staffRefunded || t.reversed) {
-		return // a payment that is already refunded when payonce learns of it is not confirmed
+	if t := o.view.payment; t != nil && !o.view.confirmed && !recorded.Deliverable &&
+		(t.staffRefunded || t.reversed || t.EverDisputed) {
+		return // A payment that is first seen refunded or disputed is confirmed only once its order is deliverable.
 	}
 	if o.view.confirmed != (recorded.PaidChargeID != "") || !o.view.confirmed && o.view.closed != (recorded.Status == "closed") {
 		w.violateOrderf(o, "shop_state/order", "%s is %s; the shop has confirmed %t, closed %t", o, recorded.Status, o.view.confirmed, o.view.closed)

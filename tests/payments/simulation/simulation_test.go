@@ -88,10 +88,10 @@ func TestRegressionSeedsOfAdvice(t *testing.T) {
 	}
 }
 
-// In two of these histories, a lost dispute is won after all, and only a statement shows that. In the last, a refund in
-// the dashboard starts beside a pending one.
+// In two of these histories, a lost dispute is won after all, and only a statement shows that. In the others, a
+// refund in the dashboard starts beside a pending one, and a payment is first seen disputed.
 func TestRegressionSeedsOfThemes(t *testing.T) {
-	requirePassing(t, newHistory, 101000917, 101001426, 140500760)
+	requirePassing(t, newHistory, 101000917, 101001426, 140500760, 140501457)
 }
 
 func requirePassing(t *testing.T, create func(uint64) history, seeds ...uint64) {
