@@ -33,7 +33,7 @@ func TestBrokenRulesOfAccountsAreFound(t *testing.T) {
 	})
 	check(isAtStripe(clearMetadata), mutation{
 		"a stored ID says whose an object is", "find_charge",
-		"p_evidence.number IS NULL OR p_evidence.number = p_evidence.mark",
+		`m.trade_no COLLATE "C" = p_evidence.trade_no`,
 		"false", "account/(gone_but_deliverable|false_debt|debt_forgotten)", 111,
 	})
 	check(refundsSilently, mutation{
