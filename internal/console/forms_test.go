@@ -194,6 +194,11 @@ func (h *harness) countRecords() (sum int) {
 	return sum
 }
 
+// omitPeriods removes the texts that count seconds from the present, because those differ between two requests.
+func omitPeriods(text string) string {
+	return regexp.MustCompile(`\b\d+ s ago\b|\bin \d+ s\b`).ReplaceAllString(text, "")
+}
+
 func TestEveryFormActsOnceAndOnlyOnWhatItShowed(t *testing.T) {
 	t.Parallel()
 	for route, form := range listFormCases() {
@@ -220,7 +225,7 @@ func TestEveryFormActsOnceAndOnlyOnWhatItShowed(t *testing.T) {
 			for _, result := range results {
 				require.Contains(t, result.text(), form.done)
 				require.Equal(t, results[0].path, result.path)
-				require.Equal(t, results[0].text(), result.text())
+				require.Equal(t, omitPeriods(results[0].text()), omitPeriods(result.text()))
 			}
 			require.Equal(t, form.refunds, h.refundsAtProviders())
 			require.Equal(t, before+form.records, h.countRecords())
