@@ -110,7 +110,9 @@ func TestDeclines(t *testing.T) {
 	require.Equal(t, `The provider says: “No such thing” (E7).`, casetext.ExplainDecline(v, "", "E7", "No such thing"))
 	require.Equal(t, `The provider says: “E7”.`, casetext.ExplainDecline(v, "", "E7", ""))
 	require.Empty(t, casetext.ExplainDecline(v, "", "", ""))
-	require.Contains(t, casetext.ExplainRefundFailure(v, "", "NOT_ENOUGH", ""), "Top it up")
+	require.Contains(t, casetext.ExplainRefundFailure(v, "", "NOT_ENOUGH", ""), "had too little money")
+	require.Equal(t, "All of this payment has been refunded already. The provider says: “订单已全额退款”.",
+		casetext.ExplainRefundFailure(v, "wechat", "payonce_fully_refunded", "订单已全额退款"))
 	for l := range i18n.Languages {
 		seen := map[string]bool{}
 		for _, provider := range []string{"alipay", "wechat", "stripe", "2c2p"} {

@@ -3,6 +3,7 @@ package casetext
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/providers"
@@ -62,8 +63,8 @@ var declines = map[psp.DeclineReason]i18n.Text{
 
 var refundFailures = map[psp.RefundFailure]i18n.Text{
 	psp.RefundInsufficientBalance: {
-		"Your account at the provider has too little money. Top it up, then refund again.",
-		"您在支付渠道的账户余额不足，请充值后重新退款。",
+		"Your account at the provider had too little money. A refund needs enough balance there.",
+		"您在支付渠道的账户当时余额不足，余额充足时才能退款。",
 	},
 	psp.RefundExpiredCard:        {"The buyer's card has expired or was cancelled.", "买家的银行卡已过期或已注销。"},
 	psp.RefundLostCard:           {"The buyer's card is reported lost or stolen.", "买家的银行卡已挂失。"},
@@ -142,6 +143,9 @@ func ExplainRefundFailure(locale i18n.Locale, provider, code, message string) st
 		}
 	}
 	quote := quoteProvider(locale, code, message)
+	if strings.HasPrefix(code, "payonce_") { // The provider never sent this code.
+		quote = quoteProvider(locale, "", message)
+	}
 	for _, source := range codeSources(provider) {
 		if reason, found := findReason(source.RefundFailures, code); found {
 			return refundFailures[reason][locale.Language] + i18n.Text{" ", ""}[locale.Language] + quote

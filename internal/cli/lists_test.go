@@ -20,7 +20,7 @@ func TestFindAndLists(t *testing.T) {
 		return command(t, "", append(strings.Split(line, " "), "--database-url", db.URL)...)
 	}
 	for line, says := range map[string]string{
-		"orders find 订单号： ORDER-1": `(?m)^order +order-1 +order-1 +processing +¥10.50 `,
+		"orders find 订单号： ORDER-1": `(?m)^order \(matches ORDER-1\) +order-1 +order-1 +processing +¥10.50 `,
 		"orders list --provider alipay": `(?m)^\S+ \S+ +order-1 +processing +¥10.50 +¥0.00 +alipay ` +
 			`+shop +- +- +no: unpaid$`,
 		"payments list --state in_doubt":         `(?m)^\S+ \S+ +order-1 +ch_1 +in_doubt +¥10.50 +alipay `,

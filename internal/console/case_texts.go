@@ -13,9 +13,7 @@ func init() {
 	for _, kind := range casetext.Kinds() {
 		title := casetext.Title(kind)
 		texts["event.case_"+kind] = i18n.Text{"Case: " + title[i18n.English], "事项：" + title[i18n.Chinese]}
-		if _, isNamed := texts["state."+kind]; !isNamed { // A search shows a case's kind as its state.
-			texts["state."+kind] = title
-		}
+		texts["state.case_"+kind] = title // A search shows a case's kind as its state.
 	}
 }
 

@@ -56,8 +56,9 @@ var deliveryTexts = map[string]i18n.Text{
 			"You keep what is left of the payment, and the buyer is owed none of it.",
 		"放行后订单可以发货；如此前不可发货，系统会通知店铺发货。剩余款项归您所有，不再退给买家。",
 	},
-	"deliver_owed": {"Refund that you withdraw", "撤回的退款"},
-	"deliver_left": {"Left of the payment", "剩余款项"},
+	"deliver_withdraw": {"Deliver and withdraw the refund…", "放行发货并撤回退款…"},
+	"deliver_owed":     {"Refund that you withdraw", "撤回的退款"},
+	"deliver_left":     {"Left of the payment", "剩余款项"},
 	"deliver_unknown": {
 		"Not known, and possibly nothing. Look the payment up at the provider.", "未知，可能已全部退回。请到支付渠道查询该笔付款。",
 	},

@@ -61,7 +61,8 @@ func heldOrders(t *testing.T, program string) {
 	b.fill("#reason", "the buyer wants the tea")
 	b.submit("button.grave")
 	require.Equal(t, "Deliverable.", b.text("#delivery"))
-	require.Contains(t, b.text(".happened"), "Mei released the order for delivery: the buyer wants the tea.")
+	require.Contains(t, b.text(".happened"),
+		"Mei released the order for delivery, and withdrew a refund of US$10.00: the buyer wants the tea.")
 
 	hold("refunded", "en", "Repayment reversed")
 	require.Equal(t, "Refund…", b.text(".case a[href$='#refund']"))

@@ -186,6 +186,9 @@ func readOrders(v *visit, query operator.Query, body *listBody) (string, error) 
 		if !o.Deliverable && o.UndeliverableReason != "unpaid" && o.Status != "refunded" {
 			delivery = timeline.DescribeDelivery(v.locale(), operator.Order{UndeliverableReason: o.UndeliverableReason})
 		}
+		if query.State == operator.StateOwed { // The amount is the debt, not what was paid.
+			o.Status = operator.StateOwed
+		}
 		body.Rows = append(body.Rows, listRow{
 			Merchant: o.Merchant, OrderID: o.ID, State: o.Status, Provider: orEmpty(o.Provider), Amount: o.Amount, Refunded: o.Refunded, Currency: o.Currency, At: o.CreatedAt,
 			Purchase: o.Purchase, Delivery: delivery,

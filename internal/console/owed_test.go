@@ -4,10 +4,13 @@ import (
 	"net/http"
 	"net/url"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/console"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 func (h *harness) askAboutCharge(v *visitor) answered {
@@ -70,11 +73,13 @@ func TestHeldOrderShowsNoRemainderThatIsUnknown(t *testing.T) {
 	page := h.askAboutCharge(ann)
 	require.Contains(t, page.text(), "Close: kept or already returned…")
 	require.NotContains(t, page.text(), "you still have")
+	require.Contains(t, page.text(), "Deliver…")
 
 	confirmation := ann.get("/console/deliver?order=order-1")
 	require.Regexp(t, `Left of the payment\s*Not known`, confirmation.text())
 	delivered := ann.submit(confirmation, "/console/deliver", url.Values{"reason": {"the buyer paid in cash"}})
 	require.Contains(t, delivered.text(), "The order is released")
+	require.Contains(t, delivered.text(), "released the order for delivery: the buyer paid in cash.")
 }
 
 func TestRejectedRefundIsOwedUntilStaffDecide(t *testing.T) {
@@ -84,14 +89,19 @@ func TestRejectedRefundIsOwedUntilStaffDecide(t *testing.T) {
 	order := h.paidOrder(ann, "order-1")
 	require.NoError(t, h.simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "refund", Fault: "low_balance"}))
 	order = ann.submit(ann.fill(order, "3"), "/console/refund", nil)
-	require.Regexp(t, `(?s)The buyer is owed ¥3\.00.*Deliver….*Refund.*Record a transfer….*Write off…`, order.text())
+	require.Regexp(t, `(?s)The buyer is owed ¥3\.00.*Deliver and withdraw the refund….*Refund.*`+
+		`Record a transfer….*Write off…`, order.text())
+	require.Contains(t, order.text(), "¥3.00 failed Alipay")
 	require.NotRegexp(t, `Nothing has to be done|It is done`, order.text())
-	require.Regexp(t, `(?s)order-1.*¥3\.00`, ann.get("/console/orders?state=owed").text())
-	require.Contains(t, ann.get("/console/order?id=order-1&lang=zh").text(), "应退给买家 ¥3.00")
+	require.Regexp(t, `1 × refund owed ¥3\.00.*order-1.*¥3\.00 refund owed`,
+		ann.get("/console/orders?state=owed").text())
+	require.Regexp(t, `应退给买家 ¥3\.00.*放行发货并撤回退款….*¥3\.00 失败 支付宝`,
+		ann.get("/console/order?id=order-1&lang=zh").text())
 
 	reason := url.Values{"reason": {"store credit"}}
 	order = ann.submit(ann.get("/console/order?id=order-1&lang=en"), "/console/case", reason)
 	require.Contains(t, order.text(), "and wrote off ¥3.00: store credit")
+	require.NotContains(t, order.text(), "refund again")
 	require.NotContains(t, ann.get("/console/orders?state=owed").text(), "order-1")
 	order = ann.submit(order, "/console/reopen", reason)
 	require.Contains(t, order.text(), "The buyer is owed ¥3.00")
@@ -101,4 +111,23 @@ func TestRejectedRefundIsOwedUntilStaffDecide(t *testing.T) {
 	confirmation := ann.get("/console/deliver?order=order-1")
 	require.Regexp(t, `Refund that you withdraw\s*¥2\.00`, confirmation.text())
 	require.Contains(t, ann.submit(confirmation, "/console/deliver", reason).text(), "Nothing has to be done")
+	require.Contains(t, ann.get(orderPage).text(), "for delivery, and withdrew a refund of ¥2.00: store credit.")
+	require.Contains(t, ann.get(orderPage+"&lang=zh").text(), "放行了订单，撤回退款 ¥2.00")
+}
+
+func TestATransferIsConfirmedBesideItsOrdersDispute(t *testing.T) {
+	t.Parallel()
+	h := setupSimulated(t, console.Access{Password: password}, pgtest.New(t), pspsim.Options{})
+	ann := h.ann()
+	require.Equal(t, http.StatusCreated, h.payByCard("order-1", "pm_card_createDispute", 1000, "USD", ""))
+	require.Eventually(t, func() bool {
+		h.simulator.Hurry()
+		return h.one(`SELECT count(*)::text FROM payments.cases`) == "1"
+	}, 30*time.Second, 20*time.Millisecond)
+	require.Contains(t, ann.enterTransfer("T1").text(), "The buyer disputes it, and the bank took US$10.00 back.")
+
+	require.Contains(t, ann.get("/console/cases").text(), "Due by")
+	closed := ann.submit(ann.get(orderPage), "/console/case", url.Values{"reason": {"responded"}})
+	require.Contains(t, closed.text(), "The case is closed.")
+	require.NotContains(t, ann.get("/console/cases?state=resolved").text(), "Due by")
 }

@@ -39,8 +39,9 @@ func TestListsSayWhatWasBoughtAndWhyItWasRefundedUntilErasure(t *testing.T) {
 
 	for path, want := range map[string]string{
 		"/orders": "tea-2 shop Cup mei@example.com US$7.00", "/payments": "tea-1 shop =Green <b>tea</b> mei@example.com US$10.00 US$2.50 refunded",
-		"/refunds":        "tea-1 shop =Green <b>tea</b> Reason: @Broken cup mei@example.com US$2.50",
-		"/order?id=tea-1": "A refund of US$2.50 began: @Broken cup.", "/search?q=mei@example.com": "tea-1 shop =Green <b>tea</b> US$10.00",
+		"/refunds":                  "tea-1 shop =Green <b>tea</b> Reason: @Broken cup mei@example.com US$2.50",
+		"/order?id=tea-1":           "A refund of US$2.50 began: @Broken cup.",
+		"/search?q=mei@example.com": "tea-1 shop =Green <b>tea</b> mei@example.com US$10.00",
 	} {
 		require.Contains(t, ann.get("/console"+path).text(), want, path)
 	}

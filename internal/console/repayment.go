@@ -9,6 +9,7 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/operator/timeline"
 )
 
 // repaymentForm is the form for recording a repayment: money that the merchant returned to the buyer without the
@@ -24,6 +25,8 @@ type repaymentBody struct {
 	Order  operator.Order
 	Form   repaymentForm
 	Amount money.Money
+	// Summary shows what has gone back already, also by a dispute.
+	Summary timeline.Line
 	// Pending is the amount of the payment's refunds that may still succeed.
 	Pending int64
 	// Account is that of the repaid payment.
@@ -70,6 +73,7 @@ func (c *Console) recordRepayment(v *visit) error {
 	case !isConfirmed:
 		return v.render(http.StatusOK, "repayment", v.text("repayment_confirm_title", amount.String()), repaymentBody{
 			Order: order, Form: form, Amount: amount, Pending: result.Pending, Account: order.FindAccount(result.ChargeID),
+			Summary: timeline.Summarize(v.locale(), order),
 		})
 	}
 	c.Log.InfoContext(v.r.Context(), "repayment recorded by an operator", "operator", v.person, "order_id", order.ID,

@@ -83,6 +83,7 @@ func TestReadersGetAdviceThatTheyCanFollow(t *testing.T) {
 	}
 	require.Contains(t, reader.get("/console/order?id=order-2").text(), "Do not have the buyer pay again yet.")
 	require.Contains(t, reader.get(orderPage).text(), "a colleague who may make changes should do: Refund the extra")
+	require.Contains(t, reader.get(orderPage).text(), "The open case says what has to be done.")
 }
 
 func TestPagesThatAFormReturnedSwitchTheirLanguage(t *testing.T) {
@@ -117,6 +118,8 @@ func TestOnlyAMatchOfTheWholeTextOpensAnOrder(t *testing.T) {
 	for _, text := range []string{"+8613600131001", "+86 136 0013 1001", "0086-136-0013-1001"} {
 		require.Contains(t, search(text).text(), "tea shop matches 13600131001", text)
 	}
+	require.Regexp(t, `tea shop matches 13600131001 13600131001 .* 1001 shop matches 1001 `,
+		search("+86 136 0013 1001").text(), "the buyer's order comes first, and names its buyer")
 	require.Equal(t, "Order tea", search("136 0013 1001").title())
 	require.Equal(t, "Order 1001", search(" 1001 ").title())
 }

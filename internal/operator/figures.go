@@ -130,6 +130,9 @@ func (d *Desk) Totals(ctx context.Context, list List, q Query) (Totals, error) {
 			return Totals{}, fmt.Errorf("add up the %s: %w", list, err)
 		}
 		for _, row := range rows {
+			if q.State == StateOwed { // The amount is the debt, whatever the order's status.
+				row.Status = StateOwed
+			}
 			totals.add(row, Sum{1, row.Amount})
 		}
 		if q.After = next; next == "" {

@@ -63,6 +63,7 @@ func (d *Desk) Find(ctx context.Context, text string, limit int) ([]Found, []Key
 	}
 	parts := slices.DeleteFunc(slices.Clone(terms), func(term string) bool { return !isPart(term) })
 	found, err = d.lookUp(ctx, parts, append(findAddresses(text), listNationalNumbers(whole)...), limit)
+	slices.SortStableFunc(found, func(a, b Found) int { return len(b.Part) - len(a.Part) }) // the longest match first
 	if err != nil || len(found) > 0 || len(terms) == 0 || len(terms[0]) < minPrefix {
 		return found, keys, err
 	}

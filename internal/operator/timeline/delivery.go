@@ -55,7 +55,7 @@ var (
 			"有一笔退款未能发出，请重新发起。如五分钟内无人重试，会生成待处理事项。",
 		},
 	}
-	doReview = i18n.Text{"Follow the advice of the open case.", "请按待处理事项的处理办法操作。"}
+	doReview = i18n.Text{"The open case says what has to be done.", "处理办法见待处理事项。"}
 )
 
 // DescribeDelivery says whether the shop may deliver an order, and why not.

@@ -94,7 +94,10 @@ var events = map[string]eventText{
 		i18n.Text{"{actor} undid the write-off of {amount}: {reason}.", "{actor}撤销了{amount}的核销：{reason}。"}, Calm,
 	},
 	"operator_deliver_order": {
-		i18n.Text{"{actor} released the order for delivery: {reason}.", "{actor}放行了订单：{reason}。"}, Good,
+		i18n.Text{
+			"{actor} released the order for delivery[, and withdrew a refund of {withdrawn}]: {reason}.",
+			"{actor}放行了订单[，撤回退款{withdrawn}]：{reason}。",
+		}, Good,
 	},
 	"operator_refuse_order": {i18n.Text{"{actor} refused the order: {reason}.", "{actor}拒绝了订单：{reason}。"}, Calm},
 
@@ -192,8 +195,8 @@ func (t describer) factsOf(event operator.Event) i18n.Facts {
 	}
 	movement, _ := t.movement(event.Subject)
 	facts := t.facts(movement)
-	for _, name := range []string{"amount", "written_off"} {
-		if amount, ok := event.Detail[name].(float64); ok {
+	for _, name := range []string{"amount", "written_off", "withdrawn"} {
+		if amount, _ := event.Detail[name].(float64); amount != 0 {
 			facts[name] = t.Money(int64(amount), t.order.Currency)
 		}
 	}
