@@ -1,6 +1,6 @@
--- Frees an order's reservation.
+-- Ends an order's reservation. Its items are available again, or leave the stock if they are sold.
 -- Locks: the items' stock, in SKU order.
-CREATE OR REPLACE FUNCTION payments.release_stock(p_merchant text, p_order_id text)
+CREATE OR REPLACE FUNCTION payments.release_stock(p_merchant text, p_order_id text, p_is_sold boolean DEFAULT false)
 RETURNS void
 LANGUAGE plpgsql
 VOLATILE
@@ -9,6 +9,7 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     v_now      timestamptz := clock_timestamp();
+    v_stock    text := CASE WHEN p_is_sold THEN 'taken' ELSE 'free' END;
     v_sku      text;
     v_quantity bigint;
     v_owner    text;
@@ -21,12 +22,13 @@ BEGIN
          ORDER BY i.sku
     LOOP
         UPDATE payments.inventory AS n
-           SET reserved = n.reserved - v_quantity, updated_at = v_now
+           SET on_hand = n.on_hand - v_quantity * p_is_sold::int, reserved = n.reserved - v_quantity, updated_at = v_now
          WHERE n.merchant = v_owner AND n.sku = v_sku;
-        UPDATE payments.order_items AS i SET stock = 'free' WHERE i.merchant = p_merchant AND i.order_id = p_order_id AND i.sku = v_sku;
+        UPDATE payments.order_items AS i SET stock = v_stock
+         WHERE i.merchant = p_merchant AND i.order_id = p_order_id AND i.sku = v_sku;
     END LOOP;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.release_stock(text, text) IS
-'Internal: frees the reserved items of an order. The caller has locked the order.';
+COMMENT ON FUNCTION payments.release_stock(text, text, boolean) IS
+'Internal: frees or sells the reserved items of an order. The caller has locked the order.';

@@ -1,5 +1,5 @@
--- Deducts the items of a paid order from the stock. The payment remains valid even if the stock is gone, so a shortage
--- opens a case.
+-- Deducts the items of a paid order from the stock, once. Items whose reservation was released are taken from the
+-- available stock. The payment remains valid even if the stock is gone, so a shortage opens a case.
 --
 -- Locks: the inventory row of each item. The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.sell_items(p_merchant text, p_order_id text, p_charge_id text)
@@ -10,7 +10,9 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    IF NOT payments.take_stock(p_merchant => p_merchant, p_order_id => p_order_id) THEN
+    IF payments.reserve_stock(p_merchant => p_merchant, p_order_id => p_order_id) THEN
+        PERFORM payments.release_stock(p_merchant => p_merchant, p_order_id => p_order_id, p_is_sold => true);
+    ELSE
         PERFORM payments.open_case(p_merchant => p_merchant, p_kind => 'oversold', p_order_id => p_order_id, p_charge_id => p_charge_id,
                                    p_event_key => p_charge_id, p_detail => '{}');
         PERFORM payments.settle_payments(p_merchant => p_merchant, p_order_id => p_order_id);
