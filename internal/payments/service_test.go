@@ -109,7 +109,8 @@ func TestReferencesFollowFromTheInstallation(t *testing.T) {
 	require.NotEqual(t, first.references[1], other.references[1])
 	for pool, want := range map[*pgxpool.Pool]bool{restored: true, foreign: false} {
 		var owned bool
-		require.NoError(t, pool.QueryRow(t.Context(), "SELECT payments.owns_charge_id($1, '', 'o/1')", first.mark.ChargeID).Scan(&owned))
+		const isOwned = "SELECT payments.find_charge_owner($1, '', 'o/1') <> ''"
+		require.NoError(t, pool.QueryRow(t.Context(), isOwned, first.mark.ChargeID).Scan(&owned))
 		require.Equal(t, want, owned)
 	}
 }

@@ -25,7 +25,8 @@ BEGIN
          WHERE o.order_id = p_line.order_id AND (o.merchant = p_line.account OR p_line.account = '' AND NOT o.listed);
         v_prefix := coalesce((SELECT i.prefix FROM payments.statement_imports AS i WHERE i.import_id = p_line.import_id), '');
         IF p_line.mark <> '' THEN
-            v_owned := payments.owns_charge_id(p_charge_id => p_line.mark, p_prefix => v_prefix, p_order_id => nullif(p_line.order_id, ''));
+            v_owned := payments.find_charge_owner(
+                p_charge_id => p_line.mark, p_prefix => v_prefix, p_order_id => nullif(p_line.order_id, '')) <> '';
             -- v_owned is null if the charge ID does not show which installation created it, as in the older format.
             -- The line then counts as ours if match_attempt has not attributed it to another system, and one of these
             -- holds:

@@ -83,7 +83,8 @@ BEGIN
     IF v_charge.movement_id IS NULL THEN
         v_effect := payments.record_unknown_payment(p_event_key => p_event_key, p_event => p_event, p_evidence => v_evidence, p_prefix => p_prefix);
         v_is_early := v_effect = 'recorded'
-                      AND payments.owns_charge_id(p_charge_id => v_evidence.mark, p_prefix => p_prefix, p_order_id => v_evidence.order_id);
+                      AND payments.find_charge_owner(
+                          p_charge_id => v_evidence.mark, p_prefix => p_prefix, p_order_id => v_evidence.order_id) <> '';
     ELSE
         PERFORM 1 FROM payments.orders AS o WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id FOR NO KEY UPDATE;
         IF p_event = 'paid' AND p_evidence - c_plain = '{}' THEN

@@ -19,7 +19,8 @@ DECLARE
         CASE WHEN starts_with(p_evidence.number, p_prefix)
              THEN nullif(substr(p_evidence.number, char_length(p_prefix) + 1), '') END,
         p_evidence.number);
-    v_ours     boolean := payments.owns_charge_id(p_charge_id => p_evidence.mark, p_prefix => p_prefix, p_order_id => p_evidence.order_id);
+    v_ours     boolean := payments.find_charge_owner(
+        p_charge_id => p_evidence.mark, p_prefix => p_prefix, p_order_id => p_evidence.order_id) <> '';
     v_merchant text;
 BEGIN
     -- The caller searched only the charges of this provider account. The charge ID in the webhook (mark) may name a

@@ -31,7 +31,9 @@ BEGIN
                                         p_evidence => p_evidence, p_auto_refund => p_auto_refund);
     END IF;
     IF p_merchant IS NOT NULL
-        AND payments.owns_charge_id(p_charge_id => v_evidence.mark, p_prefix => v_evidence.prefix, p_order_id => v_evidence.order_id) IS NOT FALSE
+        AND payments.find_charge_owner(
+            p_charge_id => v_evidence.mark, p_prefix => v_evidence.prefix, p_order_id => v_evidence.order_id)
+            IS DISTINCT FROM ''
     THEN
         -- The order may be lost too. The case is then filed under the provider account, which decides where its webhook
         -- goes. It counts for the order once the shop creates that again.

@@ -10,7 +10,8 @@ AS $function$
 DECLARE
     c_in_flight CONSTANT interval := interval '15 minutes'; -- This is the in-flight window with a margin for the deadlines.
 BEGIN
-    IF NOT payments.is_reversed_by_cancel(p_charge => p_charge) THEN
+    -- At some providers, a delayed cancel refunds whatever has been paid under the reference, even by a later charge.
+    IF p_charge.kind <> 'charge' OR p_charge.provider <> ALL (payments.list_providers(p_trait => 'cancel_refunds')) THEN
         RETURN false;
     END IF;
     PERFORM payments.get_recovery();
