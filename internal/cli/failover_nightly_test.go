@@ -18,8 +18,8 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/rig/demoenv"
-	"github.com/payonce/payonce/internal/rig/relay"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
 func replaceHosts(t *testing.T, databaseURL, parameters string, hosts ...string) string {

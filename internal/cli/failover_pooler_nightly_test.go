@@ -19,8 +19,8 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/rig/demoenv"
-	"github.com/payonce/payonce/internal/rig/relay"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
 // startPooler puts a PgBouncer in front of one host of a database, and connects through it once.

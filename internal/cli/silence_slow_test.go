@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
-	"github.com/payonce/payonce/internal/rig/relay"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
 // When the primary database loses power, the connections to it stay open but never respond. New connections reach the

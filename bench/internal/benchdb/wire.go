@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/bench/internal/load"
-	"github.com/payonce/payonce/internal/rig/relay"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
 // Wire is a TCP relay that simulates network latency.

@@ -16,7 +16,6 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/rig/apiclient"
-	"github.com/payonce/payonce/internal/rig/relay"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -31,6 +30,8 @@ type Options struct {
 	// Servers is the number of servers, and DatabaseURL returns the database URL for each.
 	Servers     int
 	DatabaseURL func(server int) string
+	// Balance starts a load balancer in front of the servers. One server needs none.
+	Balance func(servers []string) (address string, stop func(), err error)
 	// Dir is the folder for the servers' logs, and Name is the prefix of their file names.
 	Dir, Name string
 	Keys      *pspsim.Keys
@@ -41,10 +42,10 @@ type Env struct {
 	Simulator *Simulator
 	Mailbox   *Mailbox
 	Servers   []*Server
-	// Client connects through a load balancer that uses the servers in turn. It does not skip a paused server.
+	// Client connects to the load balancer, or to the only server.
 	Client apiclient.Client
 
-	balancer *relay.Relay
+	stopBalancer func()
 
 	mu     sync.Mutex
 	faults map[string]int
@@ -70,10 +71,13 @@ func (e *Env) open(ctx context.Context, options Options) error {
 			return err
 		}
 	}
-	if e.balancer, err = relay.Start(ctx, addresses...); err != nil {
-		return err
+	front := addresses[0]
+	if options.Balance != nil {
+		if front, e.stopBalancer, err = options.Balance(addresses); err != nil {
+			return err
+		}
 	}
-	e.Client.URL = "http://" + e.balancer.Address()
+	e.Client.URL = "http://" + front
 	if e.Simulator, err = NewSimulator(ctx, options.Keys, e.Client.URL); err != nil {
 		return err
 	}
@@ -104,8 +108,8 @@ func (e *Env) Close() {
 	for _, server := range e.Servers {
 		server.Kill()
 	}
-	if e.balancer != nil {
-		e.balancer.Close()
+	if e.stopBalancer != nil {
+		e.stopBalancer()
 	}
 	if e.Mailbox != nil {
 		e.Mailbox.Close()

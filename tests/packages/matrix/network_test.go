@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/rig/relay"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
 // These are parts of PostgreSQL's replies.

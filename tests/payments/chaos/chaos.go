@@ -17,6 +17,7 @@ import (
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/rig/demoenv"
+	"github.com/payonce/payonce/internal/testkit/relay"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -154,6 +155,14 @@ func (w *world) open(ctx context.Context) error {
 	w.Env, err = demoenv.Open(ctx, demoenv.Options{
 		Binary: binary, Args: []string{"serve", "--lease", lease.String(), "--provider-deadline", "2s", "--stop-within", "3s"},
 		Servers: w.options.Servers, DatabaseURL: w.database.serverURL, Dir: w.dir, Name: "server", Keys: keys,
+		// The relay uses the servers in turn. It does not skip a paused server.
+		Balance: func(servers []string) (string, func(), error) {
+			balancer, err := relay.Start(ctx, servers...)
+			if err != nil {
+				return "", nil, err
+			}
+			return balancer.Address(), balancer.Close, nil
+		},
 	})
 	if err != nil {
 		return err

@@ -22,7 +22,7 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/rig/ledger"
-	"github.com/payonce/payonce/internal/rig/relay"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
 const (

@@ -16,8 +16,8 @@ import (
 
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/pspsim"
-	"github.com/payonce/payonce/internal/rig/relay"
 	"github.com/payonce/payonce/internal/testkit/psptest"
+	"github.com/payonce/payonce/internal/testkit/relay"
 	"github.com/payonce/payonce/internal/testkit/tlstest"
 )
 

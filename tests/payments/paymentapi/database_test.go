@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/providers/psp"
-	"github.com/payonce/payonce/internal/rig/relay"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/relay"
 )
 
 // wire is a relay between the API and its database that can drop responses.
