@@ -20,6 +20,7 @@ import (
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/relay"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 func replaceHosts(t *testing.T, databaseURL, parameters string, hosts ...string) string {
@@ -46,7 +47,7 @@ func TestServersFollowAPromotedStandby(t *testing.T) {
 			standby, err := primary.Replicate(t.Context(), "standby", "", localpg.Options{DataDir: folder})
 			require.NoError(t, err)
 			t.Cleanup(func() { standby.Kill(); _ = remove() })
-			require.NoError(t, primary.Await(t.Context(), "standby"))
+			require.NoError(t, replication.Await(t.Context(), primary, "standby"))
 			first, err := relay.Start(t.Context(), primary.Address())
 			require.NoError(t, err)
 			t.Cleanup(first.Close)
@@ -85,7 +86,7 @@ func TestServersFollowAPromotedStandby(t *testing.T) {
 			} else {
 				first.SwitchOff()
 			}
-			require.NoError(t, standby.Promote(t.Context()))
+			require.NoError(t, replication.Promote(t.Context(), standby))
 			promoted := time.Now()
 			creates := func(s *shop, path, key, body string) func() bool {
 				var last string

@@ -21,6 +21,7 @@ import (
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/relay"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 // startPooler puts a PgBouncer in front of one host of a database, and connects through it once.
@@ -67,8 +68,9 @@ func TestServersKeepTheirConnectionsAfterAFailoverBehindPgBouncer(t *testing.T) 
 	standby, err := primary.Replicate(t.Context(), "standby", "", localpg.Options{DataDir: folder})
 	require.NoError(t, err)
 	t.Cleanup(func() { standby.Kill(); _ = remove() })
-	require.NoError(t, primary.Await(t.Context(), "standby"))
-	t.Cleanup(func() { _ = primary.Await(context.WithoutCancel(t.Context()), "") }) // so that it can drop the database
+	require.NoError(t, replication.Await(t.Context(), primary, "standby"))
+	// So that it can drop the database.
+	t.Cleanup(func() { _ = replication.Await(context.WithoutCancel(t.Context()), primary, "") })
 	link, err := relay.Start(t.Context(), primary.Address())
 	require.NoError(t, err)
 	t.Cleanup(link.Close)
@@ -100,7 +102,7 @@ func TestServersKeepTheirConnectionsAfterAFailoverBehindPgBouncer(t *testing.T) 
 	start("running")
 	awaitAll("before")
 	link.SwitchOff()
-	require.NoError(t, standby.Promote(t.Context()))
+	require.NoError(t, replication.Promote(t.Context(), standby))
 	awaitAll("promoted")
 	start("restarted")
 	awaitAll("restarted")

@@ -13,6 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 func TestUnreadyWithoutTheSynchronousStandby(t *testing.T) {
@@ -30,12 +31,13 @@ func TestUnreadyWithoutTheSynchronousStandby(t *testing.T) {
 	require.NoError(t, guard.Ready(t.Context(), pool))
 
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // stop waiting for the standby, so that the database can be dropped
+	// Stop waiting for the standby, so that the database can be dropped.
+	t.Cleanup(func() { _ = replication.Await(context.Background(), server, "") })
 	require.Eventually(t, func() bool {
 		err := probe()
 		return postgres.IsRetryable(err) && strings.Contains(err.Error(), "synchronous standby")
 	}, time.Minute, 10*time.Millisecond)
 
-	require.NoError(t, server.Await(t.Context(), ""))
+	require.NoError(t, replication.Await(t.Context(), server, ""))
 	require.Eventually(t, func() bool { return probe() == nil }, time.Minute, 10*time.Millisecond)
 }

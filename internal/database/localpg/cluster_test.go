@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/database/localpg"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 // TestMain runs the tests, unless CLUSTER_TEST_DIR is set. In that case the test binary only starts PostgreSQL and
@@ -253,11 +254,11 @@ func TestStandbyIsPromotedWithAllThatWasCommitted(t *testing.T) {
 	standby, err := primary.Replicate(t.Context(), "second", "", localpg.Options{DataDir: folder(t)})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, standby.Stop(context.Background())) })
-	require.NoError(t, primary.Await(t.Context(), "second"))
+	require.NoError(t, replication.Await(t.Context(), primary, "second"))
 	run(t, primary.URL(), "CREATE TABLE kept AS SELECT 'kept' AS word")
 	require.Equal(t, "true", query(t, standby.URL(), "SELECT pg_is_in_recovery()::text"))
 	primary.Kill()
-	require.NoError(t, standby.Promote(t.Context()))
+	require.NoError(t, replication.Promote(t.Context(), standby))
 	require.Equal(t, "kept", query(t, standby.URL(), "SELECT word FROM kept"))
 	run(t, standby.URL(), "INSERT INTO kept VALUES ('written')")
 }

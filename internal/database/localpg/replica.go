@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
-	"time"
 )
 
 // Address is where the server listens, host:port.
@@ -58,51 +57,6 @@ func (c *Cluster) copyFrom(ctx context.Context, name, address string) error {
 	c.account.apply(backup)
 	if output, err := backup.CombinedOutput(); err != nil {
 		return fmt.Errorf("pg_basebackup into %s: %w\n%s", c.dir, err, tail(string(output)))
-	}
-	return nil
-}
-
-// Await makes every commit wait for the named standby; an empty name turns that off. The standby must be
-// streaming, or nothing can commit.
-func (c *Cluster) Await(ctx context.Context, name string) error {
-	conn, err := c.connect(ctx)
-	if err != nil {
-		return fmt.Errorf("connect to the primary: %w", err)
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	for _, sql := range []string{
-		"ALTER SYSTEM SET synchronous_standby_names = '" + name + "'", "SELECT pg_catalog.pg_reload_conf()",
-	} {
-		if _, err := conn.Exec(ctx, sql); err != nil {
-			return fmt.Errorf("wait for standby %q: %w", name, err)
-		}
-	}
-	for {
-		var sync bool
-		err := conn.QueryRow(ctx, "SELECT $1 = '' OR EXISTS (SELECT FROM pg_catalog.pg_stat_replication"+
-			" WHERE application_name = $1 AND sync_state = 'sync')", name).Scan(&sync)
-		if err != nil || sync {
-			return err
-		}
-		if err := pause(ctx, 20*time.Millisecond); err != nil {
-			return err
-		}
-	}
-}
-
-// Promote makes a standby a primary.
-func (c *Cluster) Promote(ctx context.Context) error {
-	conn, err := c.connect(ctx)
-	if err != nil {
-		return fmt.Errorf("connect to the standby: %w", err)
-	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	var promoted bool
-	if err := conn.QueryRow(ctx, "SELECT pg_catalog.pg_promote(true, 60)").Scan(&promoted); err != nil {
-		return fmt.Errorf("promote the standby: %w", err)
-	}
-	if !promoted {
-		return errors.New("promote the standby: it was not promoted within 60 seconds")
 	}
 	return nil
 }

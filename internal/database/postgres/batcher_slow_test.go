@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 func behindPgBouncer(t *testing.T) func(*pgx.ConnConfig) {
@@ -27,7 +28,7 @@ func TestBatchWithoutItsStandbyIsLostForAll(t *testing.T) {
 	db := server.New(t)
 	rigs := map[string]*batchRig{"direct": newBatchRig(t, db), "pooled": newBatchRig(t, db, behindPgBouncer(t))}
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") })
+	t.Cleanup(func() { _ = replication.Await(context.Background(), server, "") })
 	for name, r := range rigs {
 		for range 2 { // the second batch only reads what the first wrote
 			results, wait := r.startClaims(name+"-a", name+"-b")

@@ -15,6 +15,7 @@ import (
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 // FF-33: if a commit's wait for the standby is cancelled, PostgreSQL reports success with only a warning. Every way of
@@ -45,7 +46,8 @@ func TestCommitThatTheStandbyMayLackIsAnError(t *testing.T) {
 	}
 	exec("CREATE TABLE public.kept (n int)")
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // stop waiting for the standby, so that the database can be dropped
+	// Stop waiting for the standby, so that the database can be dropped.
+	t.Cleanup(func() { _ = replication.Await(context.Background(), server, "") })
 
 	const insert = "INSERT INTO public.kept VALUES (1)"
 	claim := func(db guard.DB, key string) error {

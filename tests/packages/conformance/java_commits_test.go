@@ -14,6 +14,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/testkit/clientapps"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 // springSurroundings has a filter that holds a transaction around /orders, and a route that uses no database.
@@ -93,7 +94,7 @@ func TestJavaSpringPagesUnderFaults(t *testing.T) {
 		return h.count("pg_settings WHERE name = 'default_transaction_read_only' AND setting = 'on'") == 1
 	})
 	h.server.expect(t, call, "200 replay")
-	require.NoError(t, standby.Promote(t.Context()))
+	require.NoError(t, replication.Promote(t.Context(), standby))
 	h.server.expect(t, newRequest("/calls"), "200", "200 replay")
 	h.server.expect(t, call, "200 replay")
 	h.exec("ALTER SYSTEM RESET default_transaction_read_only") // so that the database can be dropped

@@ -23,6 +23,7 @@ import (
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/rig/ledger"
 	"github.com/payonce/payonce/internal/testkit/relay"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 const (
@@ -155,7 +156,7 @@ func (d *database) makeStandby(ctx context.Context) error {
 	if d.failover == Asynchronous {
 		return addToxic(d.replication, "latency", "downstream", map[string]int64{"latency": replicationLag.Milliseconds()})
 	}
-	return primary.Await(ctx, standbyName)
+	return replication.Await(ctx, primary, standbyName)
 }
 
 func repoint(link *toxiproxy.Proxy, upstream string) error {
@@ -281,7 +282,7 @@ func (d *database) failOver(ctx context.Context, powerOff bool) error {
 		d.replication.Stop()
 		d.replication = nil
 	}
-	if err := d.places[1-old].Promote(ctx); err != nil {
+	if err := replication.Promote(ctx, d.places[1-old]); err != nil {
 		return err
 	}
 	d.primary, d.promotions = 1-old, append(d.promotions, time.Now())

@@ -33,6 +33,7 @@ import (
 	"github.com/payonce/payonce/internal/server"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/relay"
+	"github.com/payonce/payonce/internal/testkit/replication"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
@@ -235,7 +236,7 @@ func copyServer(t *testing.T, primary *pgtest.Instance, promote bool) (start fun
 		}
 		require.NoError(t, replica.Restart(t.Context()))
 		if promote {
-			require.NoError(t, replica.Promote(t.Context()))
+			require.NoError(t, replication.Promote(t.Context(), replica))
 		}
 		return replica.Address()
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 // listReadsThatNeverWait returns the routes that the manual names as exceptions to the wait for the standby.
@@ -60,7 +61,8 @@ func TestEveryReadWaitsForTheStandby(t *testing.T) {
 	}
 
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // Otherwise the database cannot be dropped.
+	// Otherwise the database cannot be dropped.
+	t.Cleanup(func() { _ = replication.Await(context.Background(), server, "") })
 	for path, mustWait := range waits {
 		statuses := make(chan int, 1)
 		go func() {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 // Fault pattern FF-33: a commit that waits for an unavailable standby keeps its locks. A request that needs one of
@@ -40,7 +41,8 @@ func TestFF33_LockedByACommitThatWaits(t *testing.T) {
 	// can take longer on a busy machine.
 	require.Eventually(t, func() bool { return h.pool.Stat().IdleConns() >= 12 }, time.Minute, time.Millisecond)
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // stop waiting for the standby, so that the database can be dropped
+	// Stop waiting for the standby, so that the database can be dropped.
+	t.Cleanup(func() { _ = replication.Await(context.Background(), server, "") })
 
 	var running sync.WaitGroup
 	defer running.Wait()

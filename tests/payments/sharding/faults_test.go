@@ -16,6 +16,7 @@ import (
 
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/replication"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
 
@@ -172,7 +173,7 @@ func TestWorkerWithoutItsSynchronousStandby(t *testing.T) {
 	healthy.audit()
 	require.Len(t, hit.simulator.Ledger(), 2, "no money moved")
 
-	require.NoError(t, p.Nodes[2].Await(t.Context(), ""))
+	require.NoError(t, replication.Await(t.Context(), p.Nodes[2], ""))
 	hit.buy(servers[0], "away-0")
 	hit.audit()
 }
@@ -183,7 +184,7 @@ func TestPromotedWorkerRecoversLostCommits(t *testing.T) {
 	to := p.serve(1) // this server gets no webhooks, so only loss detection can prevent a second payment
 	hit.buy(to, "kept")
 	require.NoError(t, p.StartStandby(t.Context(), p.Nodes[2], "standby"))
-	require.NoError(t, p.Nodes[3].Promote(t.Context()))
+	require.NoError(t, replication.Promote(t.Context(), p.Nodes[3]))
 	hit.buy(to, "lost")
 	p.Nodes[2].Kill()
 	p.query(0, "SELECT citus_update_node(nodeid, %s) FROM pg_dist_node WHERE (nodename, nodeport) = (%s)", p.spell(3), p.spell(2))

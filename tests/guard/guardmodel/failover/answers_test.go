@@ -12,6 +12,7 @@ import (
 
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/internal/testkit/replication"
 )
 
 // TestAnswersWaitForTheStandby checks calls whose result depends on rows that another session wrote, such as a replay.
@@ -44,7 +45,8 @@ func TestAnswersWaitForTheStandby(t *testing.T) {
 		VALUES ('paid', 'paid', 's', 'k', 1, 'alipay', '', 100, 'CNY', 1, 'succeeded', now(), now());
 		SELECT payments.operator_resolve_case(case_id, 'me', 'seen') FROM payments.cases`)
 	db.LoseStandby(t)
-	t.Cleanup(func() { _ = server.Await(context.Background(), "") }) // turn the standby wait off, so that the database can be dropped
+	// Turn the standby wait off, so that the database can be dropped.
+	t.Cleanup(func() { _ = replication.Await(context.Background(), server, "") })
 
 	asking, err := postgres.Connect(t.Context(), db.URL)
 	require.NoError(t, err)

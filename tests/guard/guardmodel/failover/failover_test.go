@@ -28,6 +28,7 @@ import (
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/psptest"
+	"github.com/payonce/payonce/internal/testkit/replication"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
 )
@@ -66,8 +67,9 @@ func newWorld(t *testing.T) *world {
 	w.standby, err = w.primary.Replicate(t.Context(), "standby", "", localpg.Options{DataDir: dir, Settings: settings})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = w.standby.Stop(context.Background()) })
-	require.NoError(t, w.primary.Await(t.Context(), "standby"))
-	t.Cleanup(func() { _ = w.primary.Await(context.Background(), "") }) // turn the standby wait off, so that the databases can be dropped
+	require.NoError(t, replication.Await(t.Context(), w.primary, "standby"))
+	// Turn the standby wait off, so that the databases can be dropped.
+	t.Cleanup(func() { _ = replication.Await(context.Background(), w.primary, "") })
 
 	address, err := freeport.Address(t.Context())
 	require.NoError(t, err)
@@ -252,6 +254,6 @@ func TestNothingRestsOnWhatTheStandbyDoesNotHave(t *testing.T) {
 	w.rejected(failing)
 	w.primary.Kill()
 	require.NoError(t, w.standby.Restart(t.Context()))
-	require.NoError(t, w.standby.Promote(t.Context()))
+	require.NoError(t, replication.Promote(t.Context(), w.standby))
 	w.succeed(failing)
 }
