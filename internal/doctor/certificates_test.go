@@ -11,14 +11,13 @@ import (
 
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
-	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func TestExpiringCertificateIsReported(t *testing.T) {
 	t.Parallel()
 	keys := psptest.Keys(t)
-	files, err := pspsim.NewAlipayCertificates(keys) // valid for five years
+	files, err := psptest.NewAlipayCertificates(keys) // valid for five years
 	require.NoError(t, err)
 	provider, err := providers.FromMap("alipay", map[string]string{
 		"app_id": keys.AlipayAppID, "private_key": keys.AlipayMerchantPrivateKey,

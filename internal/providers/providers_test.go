@@ -23,7 +23,6 @@ import (
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers"
 	"github.com/payonce/payonce/internal/providers/psp"
-	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
@@ -232,7 +231,7 @@ func TestAStrangersCertificateIsRejected(t *testing.T) {
 func TestAlipayWithCertificates(t *testing.T) {
 	t.Parallel()
 	keys := psptest.Keys(t)
-	files, err := pspsim.NewAlipayCertificates(keys)
+	files, err := psptest.NewAlipayCertificates(keys)
 	require.NoError(t, err)
 	settings := map[string]string{"PAYONCE_ALIPAY_APP_ID": keys.AlipayAppID, "PAYONCE_ALIPAY_PRIVATE_KEY": keys.AlipayMerchantPrivateKey}
 	for name, content := range map[string]string{"APP_CERT": files.App, "CERT": files.Alipay, "ROOT_CERT": files.Root} {

@@ -38,7 +38,7 @@ type Options struct {
 	StripeVersion string
 	// AlipayCertificates lets the Alipay application sign with certificates. If it is nil,
 	// the application has only a key pair.
-	AlipayCertificates *AlipayCertificates
+	AlipayCertificates AlipayCertificates
 	// WeChatCertificates gives the merchant platform certificates. If it is nil, the
 	// merchant verifies only with WeChat Pay's public key.
 	WeChatCertificates *WeChatCertificates

@@ -38,7 +38,7 @@ func TestAlipayForNode(t *testing.T) {
 	t.Parallel()
 	events, err := freeport.Address(t.Context())
 	require.NoError(t, err)
-	files, err := pspsim.NewAlipayCertificates(psptest.Keys(t))
+	files, err := psptest.NewAlipayCertificates(psptest.Keys(t))
 	require.NoError(t, err)
 	f := setup(t, pspsim.Options{Buyer: pspsim.BuyerWaits, AlipayCertificates: files})
 	drives(t, "sdks", "alipay.js", 8, "APP_CERT="+files.App, "ALIPAY_CERT="+files.Alipay, "ROOT_CERT="+files.Root, "SIMULATOR="+f.url, "EVENTS="+events, "APP_ID="+f.keys.AlipayAppID,

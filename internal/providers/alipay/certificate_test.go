@@ -23,10 +23,10 @@ import (
 )
 
 // withCertificates returns an adapter in certificate mode, a simulator for it, and the certificates that they use.
-func withCertificates(t *testing.T, change func(*alipay.Config)) (*alipay.Provider, *pspsim.Simulator, *pspsim.AlipayCertificates) {
+func withCertificates(t *testing.T, change func(*alipay.Config)) (*alipay.Provider, *pspsim.Simulator, *psptest.AlipayCertificates) {
 	t.Helper()
 	made := psptest.Keys(t)
-	files, err := pspsim.NewAlipayCertificates(made)
+	files, err := psptest.NewAlipayCertificates(made)
 	require.NoError(t, err)
 	provider, simulator, _ := setup(t, func(c *alipay.Config, o *pspsim.Options) {
 		c.AlipayPublicKey, c.AppCert, c.AlipayCert, c.RootCert = "", files.App, files.Alipay, files.Root
@@ -44,7 +44,7 @@ func TestCertificates(t *testing.T) {
 	require.Equal(t, psp.Pending, provider.Charge(t.Context(), order("order-1", 1000)).Verdict)
 	require.Equal(t, psp.Succeeded, provider.Query(t.Context(), trade("order-1", 1000)).Verdict)
 	require.Zero(t, simulator.Requests()["alipay/certificate"], "the first certificate is known")
-	for count, renewal := range []pspsim.Renewal{pspsim.SameKey, pspsim.AnotherKey} {
+	for count, renewal := range []psptest.Renewal{psptest.SameKey, psptest.AnotherKey} {
 		require.NoError(t, files.Renew(renewal))
 		for range 2 {
 			asked := provider.Query(t.Context(), trade("order-1", 1000))
@@ -59,9 +59,9 @@ func TestCertificates(t *testing.T) {
 func TestNewCertificateThatNobodyVouchesFor(t *testing.T) {
 	t.Parallel()
 	provider, _, files := withCertificates(t, nil)
-	for renewal, says := range map[pspsim.Renewal]string{
-		pspsim.AnotherRoot: "no root certificate vouches", pspsim.AnotherMerchant: "the new certificate is for",
-		pspsim.AnotherSigner: "no root certificate vouches",
+	for renewal, says := range map[psptest.Renewal]string{
+		psptest.AnotherRoot: "no root certificate vouches", psptest.AnotherMerchant: "the new certificate is for",
+		psptest.AnotherSigner: "no root certificate vouches",
 	} {
 		require.NoError(t, files.Renew(renewal))
 		charged := provider.Charge(t.Context(), order("order-1", 1000))
@@ -92,7 +92,7 @@ func TestCertificateThatCannotBeDownloaded(t *testing.T) {
 	t.Parallel()
 	transport := &unreachable{}
 	provider, simulator, files := withCertificates(t, func(c *alipay.Config) { c.Client = &http.Client{Transport: transport} })
-	require.NoError(t, files.Renew(pspsim.SameKey))
+	require.NoError(t, files.Renew(psptest.SameKey))
 	charged := provider.Charge(t.Context(), order("order-1", 1000))
 	require.Equal(t, psp.InDoubt, charged.Verdict, "%+v", charged)
 	require.Len(t, simulator.Ledger(), 1)
@@ -110,9 +110,9 @@ func TestCertificateThatCannotBeDownloaded(t *testing.T) {
 func TestCertificateSettings(t *testing.T) {
 	t.Parallel()
 	made := psptest.Keys(t)
-	files, err := pspsim.NewAlipayCertificates(made)
+	files, err := psptest.NewAlipayCertificates(made)
 	require.NoError(t, err)
-	foreign, err := pspsim.NewAlipayCertificates(psptest.OtherKeys(t))
+	foreign, err := psptest.NewAlipayCertificates(psptest.OtherKeys(t))
 	require.NoError(t, err)
 	good := alipay.Config{
 		AppID: "1", PrivateKey: made.AlipayMerchantPrivateKey, AppCert: files.App, AlipayCert: files.Alipay, RootCert: files.Root,

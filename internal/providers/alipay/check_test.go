@@ -58,6 +58,6 @@ func TestCheckOfCertificates(t *testing.T) {
 	t.Parallel()
 	provider, _, files := withCertificates(t, nil)
 	require.Equal(t, psp.CheckNotifyURL("alipay", ""), provider.Check(t.Context()))
-	require.NoError(t, files.Renew(pspsim.AnotherRoot))
+	require.NoError(t, files.Renew(psptest.AnotherRoot))
 	require.Equal(t, psp.TroubleCertificate, provider.Check(t.Context())[0].Kind)
 }
