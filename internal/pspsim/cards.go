@@ -34,17 +34,6 @@ func (s *Simulator) SetCardRules(rules CardRules) {
 	s.providers[twoctwopName].(*twoctwopAPI).rules.Store(&rules)
 }
 
-// CardRejections lists values for Fault.Code: documented error codes with which Stripe or 2C2P definitely rejects
-// the operation.
-func CardRejections(provider, op string) []string {
-	return map[[2]string][]string{
-		{stripeName, opCharge}:   {"charge_exceeds_transaction_limit", "amount_too_large"},
-		{stripeName, opRefund}:   {"balance_insufficient", "charge_not_refundable"},
-		{twoctwopName, opCharge}: {"9010", "9059"},
-		{twoctwopName, opRefund}: {"44", "46"},
-	}[[2]string{provider, op}]
-}
-
 // RefundInCardDashboard refunds a payment now, as support staff do. Stripe sends its
 // events; 2C2P sends none. id is the provider's transaction ID or the merchant reference.
 func (s *Simulator) RefundInCardDashboard(provider, id string, amount int64) error {

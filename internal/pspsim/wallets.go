@@ -70,14 +70,3 @@ func (s *Simulator) RefundInWalletDashboard(provider, outTradeNo string, amount 
 	}
 	return nil
 }
-
-// WalletRejections lists values for Fault.Code: documented error codes with which Alipay or WeChat Pay definitely
-// rejects a charge or a refund.
-func WalletRejections(provider, op string) []string {
-	return map[[2]string][]string{
-		{alipayName, opCharge}: {"ACQ.ACCESS_FORBIDDEN", "ACQ.MERCHANT_PERM_RECEIPT_DAY_LIMIT", "ACQ.RISK_MERCHANT_IP_NOT_EXIST"},
-		{alipayName, opRefund}: {"ACQ.SELLER_BALANCE_NOT_ENOUGH", "ACQ.TRADE_NOT_ALLOW_REFUND", "ACQ.OVERDRAFT_AGREEMENT_NOT_MATCH"},
-		{wechatName, opCharge}: {"NO_AUTH", "TRADE_ERROR"},
-		{wechatName, opRefund}: {"NOT_ENOUGH", "USER_ACCOUNT_ABNORMAL", "TRADE_OVERDUE"},
-	}[[2]string{provider, op}]
-}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 var (
@@ -67,7 +68,7 @@ func TestCardRejectionKeepsItsCode(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, []payMethod{stripeVisa, twoctwopHosted}, func(t *testing.T, p *purchase) {
 		p.simulator.SetCardRules(pspsim.CardRules{NullInvoiceNo: true, UnsignedErrors: true})
-		for _, code := range pspsim.CardRejections(p.provider, "charge") {
+		for _, code := range psptest.CardRejections(p.provider, "charge") {
 			require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: "charge", Fault: "decline", Code: code}))
 			status := http.StatusPaymentRequired
 			switch code {

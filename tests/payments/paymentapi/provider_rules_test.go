@@ -11,13 +11,14 @@ import (
 
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 func TestPermanentRejectionKeepsItsCode(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, walletMethods, func(t *testing.T, p *purchase) {
 		reject := func(op string, status int, send func(idempotencyKey string) answer) {
-			for _, code := range pspsim.WalletRejections(p.provider, op) {
+			for _, code := range psptest.WalletRejections(p.provider, op) {
 				require.NoError(t, p.simulator.Arm(pspsim.Fault{Provider: p.provider, Op: op, Fault: "decline", Code: code}))
 				want := status
 				if code == "TRADE_ERROR" { // The other codes for charges are about the account.

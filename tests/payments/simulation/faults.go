@@ -10,6 +10,7 @@ import (
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 
 // The operations of pspsim.
@@ -74,7 +75,8 @@ func (w *world) armFaults(r *rand.Rand) {
 	queryFault, queries := pick(r, "", "", "", "stale", "stale", "error_before", "drop_after", "rate_limit"), pick(r, 1, 2, 50)
 	for _, provider := range w.providers {
 		for _, op := range []string{opCharge, opRefund, opClose} {
-			codes := slices.Concat([]string{""}, pspsim.WalletRejections(provider, op), pspsim.CardRejections(provider, op))
+			codes := slices.Concat([]string{""}, psptest.WalletRejections(provider, op),
+				psptest.CardRejections(provider, op))
 			_ = w.psp.Arm(pspsim.Fault{Provider: provider, Op: op, Fault: fault, Code: pick(r, codes...), Times: times})
 		}
 		_ = w.psp.Arm(pspsim.Fault{Provider: provider, Op: opQuery, Fault: queryFault, Times: queries, DelayMS: 20_000})
