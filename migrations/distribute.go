@@ -79,10 +79,7 @@ func checkCluster(ctx context.Context, conn *pgx.Conn, listed []string) error {
 		} else if installed.IsAhead() {
 			return errors.New("a newer payonce has migrated it; use that version")
 		}
-		rows, err := tx.Query(ctx, listObstacles, listed)
-		if err != nil {
-			return err
-		}
+		rows, _ := tx.Query(ctx, listObstacles, listed)
 		obstacles, err := pgx.CollectRows(rows, pgx.RowTo[string])
 		if len(obstacles) > 0 {
 			return fmt.Errorf("fix this first:\n- %s", strings.Join(obstacles, "\n- "))

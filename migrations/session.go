@@ -42,11 +42,8 @@ func (s session) unlock(ctx context.Context, key int64) error {
 	return s.restore(ctx, fmt.Sprintf("SELECT pg_catalog.pg_advisory_unlock(%d)", key))
 }
 
-// runWithoutTimeouts lifts the role's timeouts, except for a server behind a pooler.
+// runWithoutTimeouts lifts the role's timeouts. A server behind a pooler must not call it.
 func (s session) runWithoutTimeouts(ctx context.Context, do func() error) error {
-	if s.isPooled && s.InServer {
-		return do()
-	}
 	if err := execAll(ctx, s.Conn, "SET statement_timeout = 0; SET lock_timeout = 0"); err != nil {
 		return err
 	}

@@ -168,9 +168,7 @@ func (k *Authenticator) Caller(ctx context.Context, apiKey string) (Caller, erro
 // again.
 func Create(ctx context.Context, db guard.DB, merchant, label string, may Permission) (string, error) {
 	var random [32]byte
-	if _, err := rand.Read(random[:]); err != nil {
-		return "", fmt.Errorf("make an API key: %w", err)
-	}
+	_, _ = rand.Read(random[:]) // never fails
 	apiKey := "sk_live_" + base64.RawURLEncoding.EncodeToString(random[:])
 	return apiKey, store(ctx, db, apiKey, merchant, label, may)
 }
@@ -204,10 +202,7 @@ type Key struct {
 
 // List returns the API keys of a merchant, or of all merchants if merchant is empty.
 func List(ctx context.Context, conn *pgx.Conn, merchant string) ([]Key, error) {
-	rows, err := conn.Query(ctx, listKeysSQL, merchant)
-	if err != nil {
-		return nil, fmt.Errorf("list the API keys: %w", err)
-	}
+	rows, _ := conn.Query(ctx, listKeysSQL, merchant)
 	keys, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Key])
 	if err != nil {
 		return nil, fmt.Errorf("list the API keys: %w", err)

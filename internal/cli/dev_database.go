@@ -70,10 +70,7 @@ func (s *settings) rejectRealData(ctx context.Context, url string) error {
 // findRealData returns the name of a table that has rows. It returns "" if all tables are empty, or if
 // the database belongs to payonce dev.
 func findRealData(ctx context.Context, conn *pgx.Conn) (string, error) {
-	rows, err := conn.Query(ctx, listDataTablesSQL)
-	if err != nil {
-		return "", err
-	}
+	rows, _ := conn.Query(ctx, listDataTablesSQL)
 	tables, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return "", err

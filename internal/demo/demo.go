@@ -116,9 +116,7 @@ func (d *Demo) openDatabase(ctx context.Context) (func() error, error) {
 
 func (d *Demo) makeDatabase(ctx context.Context, server string) (drop func() error, err error) {
 	var random [6]byte
-	if _, err := rand.Read(random[:]); err != nil {
-		return nil, fmt.Errorf("name the demo's database: %w", err)
-	}
+	_, _ = rand.Read(random[:]) // never fails
 	name := "payonce_demo_" + hex.EncodeToString(random[:])
 	u, err := url.Parse(server)
 	if err != nil {

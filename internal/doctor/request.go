@@ -48,10 +48,7 @@ SELECT 'client_min_messages is error for ' || pg_catalog.concat_ws(' in ', 'role
  ORDER BY 1`
 
 func checkWarnings(ctx context.Context, p *target) ([]Finding, error) {
-	rows, err := p.conn.Query(ctx, hiddenWarnings)
-	if err != nil {
-		return nil, fmt.Errorf("read client_min_messages: %w", err)
-	}
+	rows, _ := p.conn.Query(ctx, hiddenWarnings)
 	places, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("read client_min_messages: %w", err)

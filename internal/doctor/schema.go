@@ -183,10 +183,7 @@ func checkGrants(ctx context.Context, p *target) ([]Finding, error) {
 
 // names collects the text of a one-column query.
 func (p *target) names(ctx context.Context, sql string, args ...any) ([]string, error) {
-	rows, err := p.conn.Query(ctx, sql, args...)
-	if err != nil {
-		return nil, fmt.Errorf("read the privileges: %w", err)
-	}
+	rows, _ := p.conn.Query(ctx, sql, args...)
 	found, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	if err != nil {
 		return nil, fmt.Errorf("read the privileges: %w", err)

@@ -31,10 +31,7 @@ func checkStandbys(ctx context.Context, p *target) ([]Finding, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows, err := p.conn.Query(ctx, standbysSQL)
-	if err != nil {
-		return nil, fmt.Errorf("read pg_stat_replication: %w", err)
-	}
+	rows, _ := p.conn.Query(ctx, standbysSQL)
 	all, err := pgx.CollectRows(rows, pgx.RowToStructByPos[standby])
 	if err != nil {
 		return nil, fmt.Errorf("read pg_stat_replication: %w", err)

@@ -48,12 +48,6 @@ func (k Kind) Says(detail string) Kind {
 	return k
 }
 
-// WithRetry returns a copy of k with different retry advice.
-func (k Kind) WithRetry(retry Retry) Kind {
-	k.retry = retry
-	return k
-}
-
 // Code is the stable name of the problem.
 func (k Kind) Code() string { return k.code }
 

@@ -179,10 +179,7 @@ func (d *Desk) ordersOf(ctx context.Context, scope, key string) ([]string, error
 	if !d.payments {
 		return []string{}, nil
 	}
-	rows, err := d.pool.Query(ctx, `SELECT payments.operator_orders_of(p_scope => $1, p_key => $2) AS o ORDER BY o`, scope, key)
-	if err != nil {
-		return nil, wrapError("look for the key's orders", err)
-	}
+	rows, _ := d.pool.Query(ctx, `SELECT payments.operator_orders_of(p_scope => $1, p_key => $2) AS o ORDER BY o`, scope, key)
 	orders, err := pgx.CollectRows(rows, pgx.RowTo[string])
 	return orders, wrapError("look for the key's orders", err)
 }
@@ -226,10 +223,7 @@ func (d *Desk) keyEvents(ctx context.Context, scope, key, merchant string, order
 }
 
 func (d *Desk) events(ctx context.Context, sql string, args ...any) ([]Event, error) {
-	rows, err := d.pool.Query(ctx, sql, args...)
-	if err != nil {
-		return nil, wrapError("read the timeline", err)
-	}
+	rows, _ := d.pool.Query(ctx, sql, args...)
 	events, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Event])
 	return events, wrapError("read the timeline", err)
 }

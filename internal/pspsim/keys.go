@@ -192,11 +192,7 @@ func (f keyFile) generate() ([]byte, error) {
 		}
 		return privatePEM(key)
 	}
-	secret := make([]byte, secretBytes)
-	if _, err := rand.Read(secret); err != nil {
-		return nil, fmt.Errorf("make the development key %s: %w", f.name, err)
-	}
-	return []byte(f.prefix + hex.EncodeToString(secret) + "\n"), nil
+	return []byte(f.prefix + randomHex(secretBytes) + "\n"), nil
 }
 
 // parse reads the content of a key file into the matching field of keys.

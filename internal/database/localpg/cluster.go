@@ -210,9 +210,7 @@ func (c *Cluster) initialise(ctx context.Context) error {
 		return fmt.Errorf("remove an unfinished private cluster: %w", err)
 	}
 	var random [24]byte
-	if _, err := rand.Read(random[:]); err != nil {
-		return fmt.Errorf("make a password: %w", err)
-	}
+	_, _ = rand.Read(random[:]) // never fails
 	password := cmp.Or(c.options.Password, base64.RawURLEncoding.EncodeToString(random[:]))
 	if err := c.account.writeFile(c.passwordFile(), password+"\n"); err != nil {
 		return err
