@@ -47,7 +47,7 @@ func settleAccounts(ctx context.Context, m Migrator) error {
 			return tx.QueryRow(ctx, dropNewEvents, merchant, id, lockedAt).Scan(&isWithheld)
 		})
 		if err == nil && wasDeliverable && isWithheld {
-			m.report(fmt.Sprintf("order %q of merchant %q is not deliverable: its money has gone back", id, merchant))
+			m.report("order %q of merchant %q is not deliverable: its money has gone back", id, merchant)
 		}
 	}
 	if err != nil {
