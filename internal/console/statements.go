@@ -38,6 +38,13 @@ type statementsBody struct {
 // Month returns the month that contains the page's period, which is a day or a whole month.
 func (b statementsBody) Month() string { return statements.MonthOf(b.Period.First).String() }
 
+// MayUndo reports whether an import still counts, and no sign-off of the page's month locks it.
+func (b statementsBody) MayUndo(i reconciliation.ImportInfo) bool {
+	return i.Status == "active" && !slices.ContainsFunc(b.Accounts, func(a *reconciliation.AccountReport) bool {
+		return a.Provider == i.Provider && a.Account == i.Account && a.SignedOff()
+	})
+}
+
 // MaxUpload is the limit of an uploaded file, in bytes.
 func (statementsBody) MaxUpload() int { return maxUpload }
 

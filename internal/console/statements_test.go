@@ -112,6 +112,15 @@ func TestAFeeCaseShowsBothFees(t *testing.T) {
 	require.Contains(t, ann.get("/console/statements?month=2025-11&lang=en").text(), "US$87.86 fee on US$1,990.00 –")
 }
 
+func TestSignedMonthOffersNoUndo(t *testing.T) {
+	t.Parallel()
+	ann := setup(t).ann()
+	signOffNovember(ann)
+	page := ann.get(novemberPage).text()
+	require.Contains(t, page, "Imports")
+	require.NotContains(t, page, "Undo import")
+}
+
 func TestStatementsPageShowsAdjustments(t *testing.T) {
 	t.Parallel()
 	h := setup(t)

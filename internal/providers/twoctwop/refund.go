@@ -69,10 +69,7 @@ func (p *Provider) inquireRefundable(ctx context.Context, trade psp.Trade) (mess
 		failure.Verdict, failure.Code = psp.Transient, cmp.Or(failure.Code, payment.RespCode)
 		return payment, &failure
 	case payment.CurrencyCode != "" && payment.CurrencyCode != trade.Money.Currency:
-		return payment, new(psp.Response{
-			Verdict: psp.Terminal, Code: codeConverted,
-			Message: "2C2P converted this payment to " + payment.CurrencyCode + ", so payonce cannot refund it",
-		}.ForRefund())
+		return payment, new(psp.Response{Verdict: psp.Terminal, Code: codeConverted}.ForRefund())
 	}
 	return payment, nil
 }
