@@ -64,7 +64,7 @@ var problemByOutcome = map[guard.Outcome]httpserver.Kind{
 	payments.RefundMismatch: httpserver.NewKind("refund_mismatch", http.StatusConflict, "The refund number belongs to another order or amount", httpserver.RetryNever).
 		Says("Check GET /v1/refunds/{id} first: another refund_id makes an additional refund."),
 	payments.RefundExists: httpserver.NewKind("refund_exists", http.StatusConflict, "The refund was made under another key", httpserver.RetryNever).
-		Says("Do not refund again. GET /v1/refunds/{id} shows its status. If that is failed, the money is no longer owed."),
+		Says("Do not refund again. GET /v1/refunds/{id} shows its status. If that is failed, less than its amount is owed."),
 	payments.RefundInProgress: httpserver.NewKind("refund_in_progress", http.StatusConflict, "Another request works on this refund", httpserver.RetrySameKey).
 		Says("Retry with the same key when the other refund has its result. If that one is in doubt, this can take a day."),
 	payments.ChargeDisputed: httpserver.NewKind("charge_disputed", http.StatusConflict, "The buyer's bank is taking the money back", httpserver.RetryNever).

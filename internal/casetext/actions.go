@@ -84,9 +84,11 @@ func revise(c Case, action Action, todo i18n.Text) (Action, i18n.Text) {
 		todo = compareRejectedExtra
 	case (action == RefundAgain || c.rulesOutExtraRefund()) && remedy == psp.FindEarlierRefund:
 		action, todo = Investigate, findEarlierRefund
-	case action == RefundAgain && remedy == psp.RepayOtherwise, c.rulesOutExtraRefund(),
-		action == RepayOutside && c.State.Follows == Debt:
+	case action == RefundAgain && (remedy == psp.RepayOtherwise || c.fact("cause") == "redirected"),
+		c.rulesOutExtraRefund(), action == RepayOutside && c.State.Follows == Debt:
 		action, todo = RepayOutside, repayInsteadOfRefund
+	case c.Kind == "refund_undelivered" && c.State != nil && c.State.Follows == Debt && c.State.Owed == 0:
+		todo = takeBackRefund
 	case action == DecideHold:
 		todo = decideHold
 	case isRevised:
@@ -118,6 +120,11 @@ var (
 		"请暂勿退款或通过其他方式付款：这笔款项可能已通过另一笔退款或拒付退回。请在{portal}核对该笔付款的退款、拒付与应退金额。\n" +
 			"如果没有少退，请核销本事项。",
 	}
+	takeBackRefund = i18n.Text{
+		"Send the buyer nothing more, because nothing is owed now. In {portal}, under transactions, take the money " +
+			"back to your bank account. This case then closes by itself.",
+		"现已没有欠款，请勿再向买家付款。请在{portal}的“交易中心”将款项退回您的银行账户，本事项随后会自动关闭。",
+	}
 )
 
 // revisedSteps replace the next step of a case whose order has changed since it was opened.
@@ -143,10 +150,10 @@ var revisedSteps = map[Action]i18n.Text{
 		"请勿结束这笔支付：买家已提交凭单、银行转账或银行扣款，款项仍可能到账。请用“payonce doctor --ask-providers”检查凭据。{provider}恢复响应后，本事项会自动关闭。",
 	},
 	CompareRefunds: {
-		"Do not refund yet: {later} has gone back to the buyer under another ID, or is on its way[ ({later_refunds})]. " +
+		"Do not refund yet: {later} has gone back to the buyer in another way, or is on its way[ ({later_refunds})]. " +
 			"If that replaced this refund, withdraw the debt with “Deliver”: the buyer would get too much. " +
 			"Refund {owed} only if the buyer is owed both.",
-		"请暂勿退款：已有{later}以其他退款单号退回或正在退回[（{later_refunds}）]。" +
+		"请暂勿退款：已有{later}以其他方式退回或正在退回[（{later_refunds}）]。" +
 			"如果那是为了替代这笔退款，请选择“放行发货”撤回欠款，否则买家会多收到退款。仅在两笔都应退给买家时才退回{owed}。",
 	},
 	ComparePayments: {

@@ -154,11 +154,12 @@ var cases = map[string]advice{
 		},
 		i18n.Text{
 			"Check in {portal} that the buyer has not already got this money, by another refund or a dispute.\n" +
-				"Refund[ {owed}] again in the console, or through the API with the same refund_id. " +
+				"Refund[ {owed}] again in the console. Through the API, use the same refund_id, or none if the amount " +
+				"differs: a new one adds to the debt. " +
 				"If the buyer's card or account no longer exists, pay by bank transfer instead, and record that " +
 				"at once, because your shop may retry. Either closes this case.",
 			"请先在{portal}确认买家尚未通过其他退款或拒付收回这笔款项。\n" +
-				"在控制台重新退款[{owed}]，或通过 API 使用同一个 refund_id 重试。" +
+				"在控制台重新退款[{owed}]。如通过 API，请使用同一个 refund_id；金额不同时请不要传 refund_id，新的单号会增加欠款。" +
 				"若买家的银行卡或账户已失效，请改用银行转账并立即登记，以免店铺重试退款。本事项随后会自动关闭。",
 		},
 	},
@@ -295,8 +296,9 @@ var cases = map[string]advice{
 		},
 		i18n.Text{
 			"Do not refund again. In {portal}, under transactions, send the money to another card of the buyer's. " +
-				"Or take it back to your bank account, then pay the buyer by bank transfer and record that.",
-			"请勿再次退款。请在{portal}的“交易中心”将款项退至买家的其他银行卡；或退回您的银行账户后，再转账给买家并登记。",
+				"Or take it back to your bank account, as you must if you have repaid part of it. " +
+				"Then pay the buyer[ {owed}] by bank transfer and record that.",
+			"请勿再次退款。请在{portal}的“交易中心”将款项退至买家的其他银行卡；或退回您的银行账户（已退还部分款项时必须如此），再转账给买家[{owed}]并登记。",
 		},
 	},
 	"dispute": {

@@ -16,7 +16,7 @@ import (
 var repaymentRefusals = map[string]string{
 	"order_not_paid":  "the order is not paid",
 	"reference_used":  "that reference has another amount, so reverse it first; or this repayment was reversed, so add --again",
-	"charge_needed":   "several payments of the order are owed, so name one with --charge",
+	"charge_needed":   "several payments of the order are owed or written off, so name one with --charge",
 	"charge_unknown":  "--charge names no payment of this order",
 	"exceeds_payment": "this is more than the buyer paid",
 	"gone":            "the order has no repayment with that reference",
@@ -72,11 +72,11 @@ func newOrdersRecordRepayment() *cobra.Command {
 		Short: "Record that the buyer was repaid outside the provider",
 		Long: `Records money that you have sent to the buyer yourself, such as by bank transfer.
 AMOUNT is a decimal in the order's currency, such as 12.34. It counts as a refund
-of the payment that is owed, or else of the order's own, and pays its debt first.
-For the order's own payment, the shop gets refund_notice. It replaces a queued
-refund of that amount, or else the newest failed one. No money moves, and
-repeating the command with the same --reference changes nothing. Do not record a
-refund from the provider's dashboard. Connect as the owner of the schemas.
+of the payment that is owed or written off, or else of the order's own, and pays
+its debt first. For the order's own payment, the shop gets refund_notice. It
+replaces a queued refund of that amount, or else the newest failed one. No money
+moves, and repeating the command with the same --reference changes nothing. Do not
+record a refund from the provider's dashboard. Connect as the owner of the schemas.
 
 To correct a record, reverse it and record the right amount under the same
 reference.
@@ -90,7 +90,7 @@ no such paid order, --charge is needed, or the amount or reference is refused.`,
 		Args: cobra.ExactArgs(2),
 	}, c.record)
 	cmd.Flags().StringVar(&c.repayment.ChargeID, "charge", "",
-		"the payment that was repaid; needed only if several are owed")
+		"the payment that was repaid; needed only if several are owed or written off")
 	cmd.Flags().BoolVar(&c.again, "again", false, "record it although the same reference and amount were reversed")
 	return c.addReference(cmd)
 }

@@ -120,7 +120,7 @@ var repaymentTexts = map[string]i18n.Text{
 	},
 	"repayment_open":    {"Record a transfer…", "登记转账…"},
 	"repayment_payment": {"Payment that you repaid", "所退的付款"},
-	"repayment_default": {"The one that is owed, or else the order's own", "有欠款的那一笔；如没有，则为订单本身的付款"},
+	"repayment_default": {"The one that is owed or written off, or else the order's own", "有欠款或已核销的那一笔；如没有，则为订单本身的付款"},
 	"repayment_own":     {"The order's own payment, with %s", "订单本身的付款（%s）"},
 	"repayment_extra":   {"Extra payment with %s", "多余的付款（%s）"},
 	"repayment_warn_repaid": {

@@ -12,8 +12,8 @@ const MaxRepaymentReference = 64
 type Repayment struct {
 	// Reference identifies the repayment within its order, so that a repeated call records it only once.
 	Reference string
-	// ChargeID is the payment that was repaid. If it is empty, that is the only payment with a debt, or else the
-	// order's own.
+	// ChargeID is the payment that was repaid. If it is empty, that is the only payment with a debt or a
+	// write-off, or else the order's own.
 	ChargeID string
 	// Amount is in minor units of the order's currency.
 	Amount        int64

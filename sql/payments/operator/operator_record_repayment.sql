@@ -2,7 +2,7 @@
 -- successful refund of one payment, and no provider is ever asked about it. The money has left the bank, so it is
 -- recorded whatever else has gone back, and an excess opens a case.
 --
--- Without p_charge_id, it belongs to the one payment whose promise is not yet kept, or else to the order's own.
+-- Without p_charge_id, it belongs to the one payment that is owed or was written off, or else to the order's own.
 --
 -- If the order has a queued or failed refund of the same amount, the repayment replaces it, and is stored as a new
 -- attempt of that refund. If the shop then retries with that refund_id, it gets refund_exists. The repayment also
@@ -51,7 +51,7 @@ BEGIN
     END IF;
     PERFORM payments.require_local(p_merchant => p_merchant);
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
-    SELECT array_agg(a.charge_id) FILTER (WHERE a.promised > a.returned + a.written_off), array_agg(a.charge_id)
+    SELECT array_agg(a.charge_id) FILTER (WHERE a.promised > a.returned), array_agg(a.charge_id)
       INTO v_debts, v_payments
       FROM payments.list_payments(p_order => v_order) AS a;
     SELECT * INTO v_charge
@@ -133,7 +133,7 @@ transfer. It moves no money, and is journalled as operator_record_repayment. Onl
   recorded            "refund_id" is a successful refund of "charge_id", whose refunds of "pending" may still succeed.
   exists              it was recorded before.
   reference_used      the reference has another amount or payment, or this very repayment was reversed.
-  charge_needed       several payments have a debt, so p_charge_id must name one.
+  charge_needed       several payments have a debt or a write-off, so p_charge_id must name one.
   changed             the order''s version is not p_seen.
   charge_unknown      p_charge_id is no payment of this order.
   exceeds_payment     it alone is more than the payment.

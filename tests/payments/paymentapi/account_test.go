@@ -164,6 +164,55 @@ func TestUndeliveredRefundCountsOnceAfterStaffHaveSettledIt(t *testing.T) {
 	}
 }
 
+func TestUndeliveredRefundIsNotSentToABuyerWhoWasRepaid(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, wechatQR)
+	p.complete()
+	p.startHangingRefund(300)
+	p.reportRefund(`{"result": "pending", "undelivered": true}`)
+	p.recordRepayment("transfer-1", 100)
+	require.Regexp(t, `pay the buyer \D*2\.00`, p.readOrder().Cases[0].Describe(i18n.Locale{}).ToDo)
+	p.recordRepayment("transfer-2", 200)
+	require.Contains(t, p.readOrder().Cases[0].Describe(i18n.Locale{}).ToDo, "Send the buyer nothing more")
+	p.reportRefund(`{"result": "succeeded", "to_merchant": true}`)
+	p.expectAccount("paid", nil)
+}
+
+func TestPartialRefundThatWentToTheMerchantIsRepaidOutside(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, wechatQR)
+	p.complete()
+	p.startHangingRefund(300)
+	p.reportRefund(`{"result": "succeeded", "to_merchant": true}`)
+	p.expectActions("refund_failed repay_outside")
+}
+
+// Staff record the transfer for which they have written the debt off, and undo the write-off only afterwards.
+func TestWriteOffThatIsUndoneAfterItsTransferAdvisesNoRefund(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR)
+	p.complete()
+	p.rejectRefund("r1", 300)
+	p.resolveCase("refund_failed")
+	p.recordRepayment("transfer-1", 300)
+	p.reopenLastCase()
+	p.expectActions("refund_failed compare_refunds")
+	require.Equal(t, operator.OrderDelivered, p.deliverHeld(p.readOrder().Hold))
+	p.expectAccount("paid", nil)
+}
+
+func TestTransferBelongsToTheExtraPaymentThatWasWrittenOff(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR)
+	p.payExtra()
+	p.resolveCase("second_payment")
+	require.Equal(t, p.readOrder().Payments[1].ChargeID, p.recordRepayment("transfer-1", 1000).ChargeID)
+	p.expectOrder("status", "paid", "deliverable", true)
+	p.expectAccount("paid", nil, "refunded_twice")
+	p.reopenLastCase()
+	p.expectAccount("paid", nil)
+}
+
 func TestRejectedPartialRefundIsOwed(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, buyerMethods, func(t *testing.T, p *purchase) {
