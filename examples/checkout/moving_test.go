@@ -132,6 +132,9 @@ func TestShopMovesInAndBackAsThePagePrintsIt(t *testing.T) {
 	old.offerCode("CODEALI", "alipay")
 	old.offerCode("CODEWX", "wechat")
 	old.offerCode("CODELATE", "wechat")
+	// This buyer left a code unpaid, and then paid another.
+	old.offerCode("SWITCHED", "wechat")
+	old.exec("UPDATE old_payments SET order_id = 'OLDWX05' WHERE order_id = 'SWITCHED'")
 	before := s.simulator.Ledger()
 
 	s.runPage(dir, blocks[0][1])
@@ -152,6 +155,9 @@ func TestShopMovesInAndBackAsThePagePrintsIt(t *testing.T) {
 	} {
 		require.Equal(t, want, read(id), id)
 	}
+
+	_, err = s.reconcile.Once(ctx) // It closes the code of the order that is paid.
+	require.NoError(t, err)
 
 	// Five buyers retry, and pay every code that can be paid.
 	retry := func(order, provider, currency, more string) int {

@@ -16,6 +16,7 @@ type UnreportedChange struct {
 // UnreportedChanges lists every UnreportedChange, in the order in which a person should repeat them.
 var UnreportedChanges = []UnreportedChange{
 	{What: "Redo your API key revocations, because the revoked keys work again. Replace any API key that is missing from payonce apikey list."},
+	{What: "Repeat imports of another system's charges. Until you have, a retry of such an order is charged again."},
 	{
 		What: "Before any refund, record repayments again (money returned outside the provider), and their reversals. Use your bank's records.",
 		check: i18n.Text{

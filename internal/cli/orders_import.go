@@ -73,12 +73,13 @@ func (s *settings) importCharges(cmd *cobra.Command, merchant, name string) erro
 		if read++; read%100 == 0 {
 			cmd.PrintErrf("Importing row %d of %d.\n", read, total)
 		}
-		if err := importRow(ctx, service, merchant, cells); err != nil {
+		if err := importRow(ctx, service, merchant, cells); err == nil {
+			imported++
+		} else if ctx.Err() == nil { // A row that was interrupted has not failed.
 			failure := terminal.Sanitize(fmt.Sprintf("line %d, order %.70s: %v", line, cells[0], err))
-			return cmp.Or(printLine(failure)(cmd.OutOrStdout()), ctx.Err())
+			return printLine(failure)(cmd.OutOrStdout())
 		}
-		imported++
-		return nil
+		return ctx.Err()
 	})
 	summary := printLine(fmt.Sprintf("Imported %d of %s.", imported, formatCount(total, "row")))
 	if err = cmp.Or(err, summary(cmd.OutOrStdout())); err == nil {

@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -25,6 +27,24 @@ func prepareImport(t *testing.T) (*pgtest.DB, *pspsim.Simulator) {
 	}
 	t.Setenv("PAYONCE_DATABASE_URL", db.URL)
 	return db, simulator
+}
+
+func TestOrdersImportListsNoFailureWhenStopped(t *testing.T) {
+	_, simulator := prepareImport(t)
+	require.NoError(t, simulator.Arm(pspsim.Fault{Provider: "alipay", Op: "query", Fault: "rate_limit", Times: 3}))
+	ctx, stop := context.WithCancel(t.Context())
+	go func() {
+		defer stop()
+		for len(simulator.Requests()) == 0 && ctx.Err() == nil {
+			time.Sleep(time.Millisecond)
+		}
+	}()
+	var out strings.Builder
+	root := newRoot()
+	root.SetArgs([]string{"orders", "import", writeOrders(t, chargesHeader+"1,alipay,OLD001,5800,CNY,paid,\n")})
+	root.SetOut(&out)
+	require.ErrorIs(t, root.ExecuteContext(ctx), context.Canceled)
+	require.Equal(t, "Imported 0 of 1 row.\n", out.String())
 }
 
 func TestOrdersImportReadsSavedFiles(t *testing.T) {

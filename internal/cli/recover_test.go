@@ -45,6 +45,7 @@ func TestRecoverOpensAndEndsAWindow(t *testing.T) {
 		{"--end", exitRefused, "not confirmed"},
 		{"--json", 0, `"ended_at": null`},
 		{"", 0, "API key revocations"},
+		{"", 0, "Repeat imports of another system's charges"},
 		{"", 0, "record repayments"},
 		{"", 0, "erasures"},
 		{"", 0, "run payonce recover --end now"},

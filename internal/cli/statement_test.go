@@ -44,7 +44,8 @@ func TestStatementImport(t *testing.T) {
 	require.Contains(t, run("show", "2025-11-18", "--format", "json"), `"difference":"10.00"`)
 	log := run("log", "--from", "2025-11-18", "--to", "2025-11-18")
 	require.Equal(t, log, run("log", "2025-11"))
-	require.Equal(t, 3, strings.Count(log, "\n"), "a head, the payment and its total: %s", log)
+	require.Equal(t, 5, strings.Count(log, "\n"), "a head, our payment, another program's, and their totals: %s", log)
+	require.Contains(t, log, "other_program_total,,,wechat,payment,,,,,,,,CNY,CNY,1,1.00,0.006")
 	require.Contains(t, log, "total,,,wechat,payment,,,,,,,,CNY,CNY,1,10.00,0.06")
 
 	for _, refused := range []struct{ says, args string }{

@@ -5,8 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/money"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
@@ -44,20 +46,23 @@ func (e NoReportError) Error() string {
 
 // importErrors explains the outcomes of payments.import_charge.
 var importErrors = map[string]ImportError{
-	"marked":          "this charge was made by payonce, in this installation or another",
-	"not_paid":        "the provider has no payment under this number: correct the number, or give the status unpaid",
-	"amount_mismatch": "the provider reports another amount or currency: 10.00 CNY is the amount 1000",
-	"number_taken":    "this number belongs to another order",
-	"order_mismatch":  "the order exists with another amount or currency",
-	"order_taken":     "the order ID belongs to another merchant",
+	"marked":         "this charge was made by payonce, in this installation or another",
+	"not_paid":       "the provider has no payment under this number: correct the number, or give the status unpaid",
+	"number_taken":   "this number belongs to another order",
+	"order_mismatch": "the order exists with another amount or currency",
+	"order_taken":    "the order ID belongs to another merchant",
 }
+
+// unknownChargeCodes come from Stripe and WeChat Pay, which know every charge that can be paid. Alipay and 2C2P know
+// one only once the buyer has acted on it.
+var unknownChargeCodes = []string{"resource_missing", "ORDER_NOT_EXIST", "ORDERNOTEXIST"}
 
 // ImportCharge asks the provider about a charge that another system made, and stores it. Repeating it is harmless. A
 // *psp.FieldError, an ImportError or a NoReportError means that nothing was stored.
 func (s *Service) ImportCharge(ctx context.Context, r ImportRequest) error {
 	m := Movement{
 		Kind: Charge, Merchant: r.Merchant, Account: s.AccountOf(r.Merchant), OrderID: r.OrderID, Provider: r.Provider,
-		Number: r.Number, Money: r.Money,
+		Number: r.Number, Money: r.Money, CreatedAt: clock.Now(), // The charge may be new, so its page has not expired.
 	}
 	provider, isConfigured := s.Provider(m.Account, m.Provider)
 	if !isConfigured {
@@ -79,12 +84,15 @@ func (s *Service) ImportCharge(ctx context.Context, r ImportRequest) error {
 	bounded, cancel := context.WithTimeout(ctx, s.config.Deadline)
 	defer cancel()
 	found, refunds := s.queryStatus(bounded, m), []importedRefund{}
-	switch {
-	case found.Code == "resource_missing":
-		return ImportError("Stripe has no PaymentIntent with this ID")
+	switch reported := cmp.Or(found.charge.Paid, found.charge.Asked, m.Money); {
+	case slices.Contains(unknownChargeCodes, found.Code):
+		return ImportError("the provider has no charge under this number")
 	case !found.Verdict.IsConclusive():
 		return NoReportError{found.Response}
-	case found.Verdict == psp.Succeeded && found.charge.Paid == m.Money:
+	case reported != m.Money:
+		return ImportError(fmt.Sprintf("the provider reports another amount or currency: %s, which is the amount %d in %s",
+			reported, reported.Amount, reported.Currency))
+	case found.Verdict == psp.Succeeded:
 		m.TradeNo = found.TradeNo
 		if refunds, err = s.findOldRefunds(bounded, m, r.Refunds); err != nil {
 			return err

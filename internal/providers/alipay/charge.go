@@ -173,6 +173,7 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) (result psp.Charg
 		Response: psp.Response{TradeNo: response.TradeNo, Code: string(response.TradeStatus)},
 		PaidAt:   parseTime(response.SendPayDate), Mark: parseMark(response.PassbackParams),
 	}
+	result.Asked = paid(result, response.TotalAmount).Paid
 	switch response.TradeStatus {
 	case sdk.TradeStatusWaitBuyerPay:
 		result.Verdict = psp.Pending

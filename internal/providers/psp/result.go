@@ -68,6 +68,8 @@ type ChargeResult struct {
 	OtherIDs []string
 	// Mark is the passback metadata that the provider returned, if any.
 	Mark Mark
+	// Asked is the amount that the buyer is or was asked to pay, or zero if Query did not learn it.
+	Asked money.Money
 
 	// Succeeded:
 

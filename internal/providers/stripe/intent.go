@@ -153,6 +153,7 @@ func classifyIntent(intent *sdk.PaymentIntent) psp.ChargeResult {
 	}.ForCharge()
 	_, result.Mark, _ = readOwner(intent.Metadata)
 	result.OtherIDs, result.SavedMethod = chargeIDs(intent.LatestCharge), savedMethod(intent)
+	result.Asked = paid(result, intent.Amount, string(intent.Currency)).Paid
 	switch intent.Status {
 	case sdk.PaymentIntentStatusSucceeded:
 		return paid(addChargeDetails(result, intent.LatestCharge), intent.AmountReceived, string(intent.Currency))

@@ -46,7 +46,7 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) psp.ChargeResult 
 	}
 	result := classifyCode(asking, payment.RespCode, payment.RespDesc)
 	result.TradeNo, result.Mark = payment.reference(), psp.ParseMark(payment.UserDefined2)
-	result.OtherIDs = payment.otherIDs()
+	result.OtherIDs, result.Asked = payment.otherIDs(), addPaidAmount(result, payment, trade).Paid
 	switch {
 	case slices.Contains(mismatchCodes, payment.RespCode):
 		return reportMismatch(result, payment, trade)

@@ -371,6 +371,7 @@ func (p *Provider) readOrder(
 		Mark: psp.ParseMark(text(reported.Attach)), PaidAt: parseTime(text(reported.SuccessTime)),
 		Refunded: state == "REFUND",
 	}, response)
+	result.Asked = paid(result, reported.Amount).Paid
 	switch {
 	case result.Verdict == psp.Succeeded:
 		return paid(result, reported.Amount)

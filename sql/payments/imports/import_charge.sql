@@ -37,8 +37,6 @@ BEGIN
         RETURN 'marked';
     ELSIF NOT (v_is_paid OR p_unpaid) THEN
         RETURN 'not_paid';
-    ELSIF v_is_paid AND (v_evidence.amount, v_evidence.currency) IS DISTINCT FROM (p_amount, p_currency) THEN
-        RETURN 'amount_mismatch';
     END IF;
     PERFORM pg_advisory_xact_lock(962817356, hashtext(coalesce(v_evidence.number, v_evidence.trade_no)));
     v_charge := payments.find_charge(p_evidence => v_evidence);
@@ -100,6 +98,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.import_charge(text, text, text, bigint, text, jsonb, jsonb, boolean, interval) IS
-'Returns imported, or why nothing was stored: marked, not_paid, amount_mismatch, number_taken, order_mismatch or
-order_taken. p_evidence: the result of a status query. p_unpaid: the caller accepts a charge that is not paid, or that
-the provider does not know yet. p_checkout: how long such a charge stays open. p_refunds as in import_history.';
+'Returns imported, or why nothing was stored: marked, not_paid, number_taken, order_mismatch or order_taken.
+p_evidence: the result of a status query. p_unpaid: the caller accepts a charge that is not paid, or that the provider
+does not know yet. p_checkout: how long such a charge stays open. p_refunds as in import_history.';

@@ -3,6 +3,7 @@ package paymentapi_test
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -54,6 +55,20 @@ func (m mover) sell(reference, mark string) string {
 		return tradeNo
 	}
 	return reference
+}
+
+// offer makes a charge that waits for its buyer, and returns the number by which it is imported.
+func (m mover) offer() string {
+	m.t.Helper()
+	m.simulator.SetBuyer(pspsim.BuyerWaits)
+	request := psp.ChargeRequest{Number: "OLD0001", TryID: "1", Money: fen(5000), Subject: "Tea"}
+	request.Money.Currency = oldCurrencies[m.provider]
+	if m.provider == "stripe" {
+		request.Method = "element"
+	}
+	offered := m.service.Adapter("", m.provider).Charge(m.t.Context(), request)
+	require.Equal(m.t, psp.Pending, offered.Verdict, offered.Err)
+	return map[bool]string{true: offered.TradeNo, false: "OLD0001"}[m.provider == "stripe"]
 }
 
 func (m mover) giveBack(number, refund string, amount int64) {
@@ -295,18 +310,33 @@ func TestImportResolvesTheCasesThatAdviseIt(t *testing.T) {
 	}, "alipay", "wechat")
 }
 
+func TestImportVerifiesAnUnpaidChargeThatTheProviderKnows(t *testing.T) {
+	t.Parallel()
+	forEachMover(t, func(t *testing.T, m mover) {
+		number := m.offer()
+		if action, isNeeded := map[string]string{"alipay": "scan", "2c2p": "decline"}[m.provider]; isNeeded {
+			require.NoError(t, m.simulator.Act(m.provider, number, action))
+		} else {
+			require.Contains(t, m.try("order1", number+"9", `,"status":"unpaid"`).body, "no charge under this number")
+		}
+		right := m.body(number, `,"status":"unpaid"`)
+		for old, wrong := range map[string]string{`"amount":5000`: `"amount":50`, oldCurrencies[m.provider]: "USD"} {
+			got := m.post("/v1/orders/order1/import", "", strings.Replace(right, old, wrong, 1))
+			require.Equal(t, http.StatusConflict, got.status, got.body)
+			require.Contains(t, got.body, "which is the amount 5000 in "+oldCurrencies[m.provider])
+		}
+		require.Zero(t, m.sum("SELECT count(*) FROM payments.orders"))
+		require.Equal(t, "processing", m.bring("order1", number, `,"status":"unpaid"`).field(t, "status"))
+		require.NoError(t, m.simulator.Act(m.provider, number, "pay")) // 2C2P's page takes another card after a decline.
+		m.reconcile()
+		require.Equal(t, "paid", m.orderStatus("order1"))
+	})
+}
+
 func TestImportedUnpaidChargeCanBePaid(t *testing.T) {
 	t.Parallel()
 	forEachMover(t, func(t *testing.T, m mover) {
-		m.simulator.SetBuyer(pspsim.BuyerWaits)
-		request := psp.ChargeRequest{Number: "OLD0001", TryID: "1", Money: fen(5000), Subject: "Tea"}
-		request.Money.Currency = oldCurrencies[m.provider]
-		if m.provider == "stripe" {
-			request.Method = "element"
-		}
-		offered := m.service.Adapter("", m.provider).Charge(t.Context(), request)
-		require.Equal(t, psp.Pending, offered.Verdict, offered.Err)
-		number := map[bool]string{true: offered.TradeNo, false: "OLD0001"}[m.provider == "stripe"]
+		number := m.offer()
 		require.Equal(t, "import_rejected", m.try("order1", number, "").field(t, "code"))
 		require.Equal(t, "processing", m.bring("order1", number, `,"status":"unpaid"`).field(t, "status"))
 		m.reconcile()
