@@ -193,7 +193,7 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 			UNION SELECT 'case ' || kind FROM payments.cases`
 		want = append(want, "charge failed closed", "stripe dispute pending", "stripe dispute succeeded", "stripe dispute failed")
 		// Releases up to schema 26 lack the kind bank_inquiry, so columnsSince27 expects it instead.
-		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.list_case_kinds(NULL)) AS k WHERE k NOT IN ('refund_failed', 'bank_inquiry')")...)
+		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN ('refund_failed', 'bank_inquiry')")...)
 		for provider := range currencies {
 			for _, state := range []string{
 				"charge processing", "charge pending", "charge in_doubt", "refund processing", "refund in_doubt", "refund failed", "statement",
@@ -354,7 +354,7 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 			// The reconciler may reach the unfinished Stripe charge before this retry does. It then cancels the
 			// PaymentIntent. If the dump is over a day old, it finds no PaymentIntent to cancel. Either way, the
 			// client gets 402 and must use a new key.
-			isClosed := strings.Contains(got.Body, "cancelled unpaid") || strings.Contains(got.Body, "no payment was started")
+			isClosed := strings.Contains(got.Body, `"provider_code":"closed"`)
 			if c.Key == "charge-running" && got.Status == http.StatusPaymentRequired && isClosed {
 				c.Key = "charge-running-again"
 			}

@@ -108,6 +108,8 @@ var serializedRequests = []serializedRequest{
 	{"createCharge", http.MethodPost, "/v1/charges", `{"order_id":"e","provider":"2c2p","amount":1000,"currency":"CNY","metadata":{}}`},
 	{"createRefund", http.MethodPost, "/v1/refunds", `{"order_id":"2026/1","amount":100}`},
 	{"createRefund", http.MethodPost, "/v1/refunds", `{"order_id":"2026/1","amount":200,"refund_id":"r/1","reason":"1/2 broken"}`},
+	{"importCharge", http.MethodPost, "/v1/orders/old/import",
+		`{"provider":"alipay","number":"OLD0001","amount":5000,"currency":"CNY"}`},
 }
 
 // serialize generates a program from a template and runs it. It returns the JSON body that the program writes for each
@@ -171,6 +173,8 @@ func TestRequestsOfDefaultSerializersAreAccepted(t *testing.T) {
 				require.Contains(t, strings.Join(bodies, "\n"), habit)
 			}
 			h := setup(t, func(o *setupOptions) { o.undescribed = test.undescribed })
+			h.exec("DELETE FROM payments.api_keys WHERE merchant = 'other'") // A shared account refuses imports.
+			mover{h, "alipay"}.sell("OLD0001", "")
 			for i, request := range serializedRequests {
 				got, err := h.send(t.Context(), request.method, request.path, bodies[i], key(fmt.Sprint(i)))
 				require.NoError(t, err)
