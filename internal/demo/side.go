@@ -228,12 +228,12 @@ func (p *trial) chargesAsked() int {
 // show prints a progress line with one customer's result so far.
 func (p *trial) show(ctx context.Context, i int) error {
 	c := p.customers[i]
-	_, accounts, err := p.readOrders(ctx)
+	_, charges, err := p.readOrders(ctx)
 	if err != nil {
 		return err
 	}
 	note, requests, word := "", len(c.charge.Responses()), "requests"
-	if charged := accounts[c.orderID].Charges; charged > 1 {
+	if charged := len(charges[c.orderID]); charged > 1 {
 		note = fmt.Sprintf("  CHARGED %d TIMES", charged)
 	}
 	if requests == 1 {

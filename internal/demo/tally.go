@@ -7,9 +7,6 @@ import (
 	"slices"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/payonce/payonce/internal/pspsim"
-	"github.com/payonce/payonce/internal/rig/ledger"
 )
 
 // Tally is the demo's result for one of the two compared servers. It does not rely on the server's own statistics. Its
@@ -59,8 +56,9 @@ type order struct {
 	Paid              bool
 }
 
-// readOrders returns the orders of this trial's server, and the providers' ledger grouped by customer.
-func (p *trial) readOrders(ctx context.Context) ([]order, map[string]ledger.Account, error) {
+// readOrders returns the orders of this trial's server, and for each customer the order number of every charge in the
+// providers' ledger.
+func (p *trial) readOrders(ctx context.Context) ([]order, map[string][]string, error) {
 	trades := p.Simulator.Trades()
 	rows, _ := p.db.Query(ctx, p.ordersSQL)
 	orders, err := pgx.CollectRows(rows, pgx.RowToStructByPos[order])
@@ -71,12 +69,20 @@ func (p *trial) readOrders(ctx context.Context) ([]order, map[string]ledger.Acco
 	for _, o := range orders {
 		customers[o.Number] = o.Reference
 	}
-	return orders, ledger.Group(trades, func(t pspsim.Trade) string { return customers[t.OutTradeNo] }), nil
+	charges := map[string][]string{}
+	for _, t := range trades {
+		for _, entry := range t.Entries {
+			if customer := customers[t.OutTradeNo]; entry.Kind == "charge" {
+				charges[customer] = append(charges[customer], t.OutTradeNo)
+			}
+		}
+	}
+	return orders, charges, nil
 }
 
 // count computes the current tally of this trial's server.
 func (p *trial) count(ctx context.Context) (Tally, error) {
-	orders, accounts, err := p.readOrders(ctx)
+	orders, charges, err := p.readOrders(ctx)
 	if err != nil {
 		return Tally{}, err
 	}
@@ -85,18 +91,18 @@ func (p *trial) count(ctx context.Context) (Tally, error) {
 		return Tally{}, fmt.Errorf("read the stock: %w", err)
 	}
 	t := Tally{Customers: len(p.customers), Orders: len(orders), StockSold: stock - left, Mails: len(p.Mailbox.Mails())}
-	for reference, account := range accounts {
-		for _, payment := range account.Payments {
-			t.Charges += len(payment.Entries)
-			if !slices.Contains(orders, order{payment.OutTradeNo, reference, true}) {
-				t.Lost += len(payment.Entries)
+	for reference, numbers := range charges {
+		t.Charges += len(numbers)
+		for _, number := range numbers {
+			if !slices.Contains(orders, order{number, reference, true}) {
+				t.Lost++
 			}
 		}
 	}
 	for _, c := range p.customers {
 		t.Requests += len(c.charge.Responses()) + 1 // plus the request that created the order
-		t.DoubleCharges += max(0, accounts[c.orderID].Charges-1)
-		if c.charge.Got(http.StatusCreated) && accounts[c.orderID].Charges == 0 {
+		t.DoubleCharges += max(0, len(charges[c.orderID])-1)
+		if c.charge.Got(http.StatusCreated) && len(charges[c.orderID]) == 0 {
 			t.Lost++
 		}
 		if len(c.charge.Outcomes()) > 1 {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/rig/apiclient"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // orderOf returns the order ID with which a charge's merchant reference begins.

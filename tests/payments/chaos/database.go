@@ -21,7 +21,7 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg"
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/rig/demoenv"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 	"github.com/payonce/payonce/internal/testkit/relay"
 	"github.com/payonce/payonce/internal/testkit/replication"
 )

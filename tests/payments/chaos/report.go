@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // Report describes a run and what the checker found.

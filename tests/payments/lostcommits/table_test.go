@@ -16,7 +16,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/reconciliation"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 

@@ -19,7 +19,7 @@ import (
 	"github.com/payonce/payonce/internal/apikeys"
 	"github.com/payonce/payonce/internal/rig/apiclient"
 	"github.com/payonce/payonce/internal/rig/demoenv"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 	"github.com/payonce/payonce/internal/testkit/psptest"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // checkAccounts compares what payonce shows of each payment with the ledger and the actors' decisions (invariant 13).

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // reportedCase is a case that a shop has received as a webhook.

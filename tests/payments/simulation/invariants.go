@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/clock"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // checkDebit runs when a direct debit takes the buyer's money (invariant 1).

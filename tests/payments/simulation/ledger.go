@@ -8,7 +8,7 @@ import (
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/pspsim"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // order is what really happened to an order, whatever payonce has recorded.

@@ -3,7 +3,7 @@
 package simulation
 
 import (
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // reportedStatus has the fields of an order that say what has become of its buyer's money.

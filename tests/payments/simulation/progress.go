@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/clock"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // ending is what the clients do once the faults have stopped.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/clock"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // renewalKinds are the actions that withRenewals enables.

@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
 	"github.com/payonce/payonce/internal/pspsim"
-	"github.com/payonce/payonce/internal/rig/ledger"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // returnsTheme is fulfilmentTheme with many payments that must go back, in every way, and often cannot.
