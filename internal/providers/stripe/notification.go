@@ -144,7 +144,8 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 	// and only the charge object shows that. The merchant webhook order_confirmation must include a saved card. So if
 	// the fetch fails temporarily for such a payment, return an error, which makes Stripe redeliver the webhook.
 	//
-	// A bank can also take days over a saved card. A status query dates that payment by its charge object too.
+	// A bank can also take days over a saved card. Only the charge object says whether that payment came before its
+	// order's cancel, so its webhook must be redelivered too.
 	isSlowCard := wasOffSession(&intent) && n.PaidAt.Sub(time.Unix(intent.Created, 0)) > time.Minute
 	if !allowsOnlyCards(&intent) || isSlowCard {
 		n.PaidAt = time.Time{}
@@ -154,7 +155,8 @@ func (p *Provider) parsePayment(ctx context.Context, n psp.Notification, event s
 				n.PaidAt, n.SavedMethod = current.paidAt, current.savedMethod
 				return err
 			})
-			if err != nil && hasSaved(&intent) && !hasStatus(err, http.StatusForbidden, http.StatusNotFound) {
+			needsCharge := hasSaved(&intent) || isSlowCard
+			if err != nil && needsCharge && !hasStatus(err, http.StatusForbidden, http.StatusNotFound) {
 				return n, lookupError("payment intent "+intent.ID, err)
 			}
 		}
