@@ -234,8 +234,10 @@ func (r report) classify(m Movement) (result string, conclusive bool) {
 		}
 	case psp.Terminal:
 		ended := r.Ended || r.call == queryCall || r.call == closeCall
+		// A rejected request names no refund, so nothing has come back, even if the rejection is final.
+		isRejected := r.call == sendCall && r.TradeNo == ""
 		switch {
-		case r.charge.Reversed, ended && m.Kind == Refund:
+		case r.charge.Reversed, ended && m.Kind == Refund && !isRejected:
 			return "returned", true
 		case r.call == closeCall:
 			return "closed", true

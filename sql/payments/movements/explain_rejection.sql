@@ -26,7 +26,8 @@ BEGIN
       INTO v_known, v_accepted
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.order_id = v_refund.order_id AND m.of_id = v_refund.of_id
-       AND (m.kind = 'refund' AND m.origin <> 'manual' AND m.movement_id <> p_movement_id) IS TRUE;
+       AND (m.kind = 'refund' AND m.origin <> 'manual' AND m.movement_id <> p_movement_id
+            AND NOT (m.status = 'pending' AND m.request_state = 'unsent')) IS TRUE;
     v_known := v_known + (payments.get_account(p_merchant => p_merchant, p_charge_id => v_refund.of_id)).unrecorded;
     RETURN CASE
         -- A provider may go on calling a payment refunded after the refund has failed.

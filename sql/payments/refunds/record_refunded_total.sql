@@ -1,4 +1,5 @@
 -- Compares the refunded total that a provider reports for a payment with the known pending and succeeded refunds.
+-- A refund that waits in the queue has not been sent, so it is no part of that total.
 -- Any surplus is stored as a refund made outside payonce, unless an unresolved refund of ours could explain it.
 --
 -- The caller has locked the order.
@@ -23,12 +24,12 @@ BEGIN
         RETURN false;
     END IF;
     SELECT least(p_total, p_charge.amount) - coalesce(sum(m.amount) FILTER (WHERE m.status IN ('pending', 'succeeded')), 0)::bigint,
-           bool_or(m.status IN ('processing', 'in_doubt') AND m.request_state <> 'unsent')
+           bool_or(m.status IN ('processing', 'in_doubt'))
       INTO v_amount, v_unclear
       FROM payments.movements AS m
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND (m.kind = 'refund') IS TRUE
        AND m.of_id = p_charge.movement_id
-       AND m.origin <> 'manual';
+       AND m.origin <> 'manual' AND (m.request_state <> 'unsent' OR m.status = 'succeeded');
     IF v_amount <= 0 THEN
         RETURN true;
     ELSIF v_unclear THEN

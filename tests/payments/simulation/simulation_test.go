@@ -90,10 +90,11 @@ func TestRegressionSeedsOfAdvice(t *testing.T) {
 
 // In two of these histories, a lost dispute is won after all, and only a statement shows that. In the others, a
 // refund in the dashboard starts beside a pending one, a payment is first seen disputed, and the look-up of a card
-// payment that came after its order's cancel fails.
+// payment that came after its order's cancel fails. In the last two, Stripe replays the rejection of a refund, and
+// the dashboard refunds a payment while one of its refunds is queued.
 func TestRegressionSeedsOfThemes(t *testing.T) {
 	requirePassing(t, newHistory, 101000917, 101001426, 140500760, 140501457)
-	requirePassing(t, newAnyHistory, 150500043)
+	requirePassing(t, newAnyHistory, 150500043, 150500643, 150501014)
 }
 
 func requirePassing(t *testing.T, create func(uint64) history, seeds ...uint64) {
