@@ -35,7 +35,8 @@ $function$;
 
 -- And what the order cannot take is forgotten.
 CREATE OR REPLACE FUNCTION payments.handle_excess_payment(
-    p_charge payments.movements, p_paid_by payments.movements, p_auto_refund boolean, p_paid_at timestamptz DEFAULT NULL)
+    p_charge payments.movements, p_paid_by payments.movements, p_auto_refund boolean, p_refunded boolean,
+    p_paid_at timestamptz DEFAULT NULL)
 RETURNS void
 LANGUAGE sql
 SECURITY DEFINER
