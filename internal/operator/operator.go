@@ -52,8 +52,8 @@ func New(ctx context.Context, pool *pgxpool.Pool, respond payments.Respond) (*De
 		  FROM pg_catalog.pg_proc AS p JOIN pg_catalog.pg_namespace AS n ON n.oid = p.pronamespace
 		 WHERE p.proname IN ('operator_take', 'operator_search')`).Scan(&d.payments, &hasGuard)
 	if err == nil && !hasGuard {
-		return nil, errors.New("the guard is missing from schema guard, or too old: " +
-			"run your package's installer or `payonce sql | psql`, or `payonce migrate` for the payment API")
+		return nil, errors.New("payonce is not installed in this database, or schema guard is too old: " +
+			"check the database's name, or run your package's installer, `payonce sql | psql` or `payonce migrate`")
 	}
 	return d, wrapError("look for schema payments", err)
 }
