@@ -80,6 +80,8 @@ func TestOwedListOfAnUpgradedShopReadsTheSameForEachRow(t *testing.T) {
 		t.Logf("%d orders: %s for the upgrade, %s for its steps", orders, upgraded.Sub(began), time.Since(upgraded))
 		require.Equal(t, []string{fmt.Sprint(orders / 100 * 300)},
 			queryStrings(t, m.Conn, "SELECT sum(owed)::text FROM payments.returns WHERE merchant = 'many'"))
+		// The upgrade leaves old versions of rows, which the list would read until autovacuum removes them.
+		pgtest.RunScript(t, m.Conn, "VACUUM payments.returns, payments.orders")
 		return countBuffers(t, m.Conn, list)
 	}
 	small, large := measure(*listedOrders/10), measure(*listedOrders)
