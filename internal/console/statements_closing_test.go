@@ -57,9 +57,11 @@ func TestTwoMonthsCloseOnAPhone(t *testing.T) {
 			upload("2025-11", statementtest.FundsReport("wechat", debited))
 			b.script(expand)
 			b.submit(".empty button")
+			undo := eval[string](b, `document.querySelector("#imports a").href`)
 			signOff("november", texts[1])
 
-			b.submit("#imports a")
+			require.Zero(t, eval[int](b, `document.querySelectorAll("#imports a").length`))
+			b.open(undo) // An outdated page still has the link.
 			b.submit("button.grave")
 			require.Contains(t, b.text(".problem"), texts[2])
 			b.script(expand)
