@@ -32,20 +32,13 @@ func TestHandOutReadsFewPages(t *testing.T) {
 	countPages := func() (pages float64) {
 		const calls = 20
 		for range calls {
-			var plans []struct{ Plan map[string]any }
-			require.NoError(t, conn.QueryRow(t.Context(),
-				`EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) SELECT * FROM guard.next_doubt('{"kind": "checkout"}')`).Scan(&plans))
-			require.EqualValues(t, 1, plans[0].Plan["Actual Rows"])
-			for _, name := range []string{"Shared Hit Blocks", "Shared Read Blocks"} {
-				blocks, ok := plans[0].Plan[name].(float64)
-				require.True(t, ok, name)
-				pages += blocks / calls
-			}
+			// The division fails unless a key is handed out.
+			const next = `SELECT 1 / count(*) FROM guard.next_doubt('{"kind": "checkout"}')`
+			pages += float64(pgtest.Pages(t, conn, next)) / calls
 		}
 		return pages
 	}
 	fillDoubts(t, conn, 1, 100)
-	countPages() // The first calls also read the catalog.
 	few := countPages()
 	fillDoubts(t, conn, 101, 100_000)
 	for _, statement := range []string{"SELECT", "ANALYZE guard.idempotency_keys"} {

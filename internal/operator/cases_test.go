@@ -52,7 +52,6 @@ func TestCasesOfOne(t *testing.T) {
 			 ORDER BY resolved_at DESC NULLS FIRST, coalesce((detail ->> 'respond_by')::timestamptz, 'infinity'), opened_at, case_id`, q)
 		require.Equal(t, want, all(t, desk.CaseList, q, func(c operator.Case) string { return strconv.FormatInt(c.ID, 10) }), name)
 	}
-	pgtest.Pages(t, conn, "SELECT payments.operator_case_list()") // the first call also reads the catalog
 	for _, condition := range []string{"p_merchant => 'shop'", "p_merchant => 'season'", "p_merchant => 'small'", "p_provider => 'wechat'"} {
 		read := pgtest.Pages(t, conn, "SELECT payments.operator_case_list("+condition+")")
 		t.Logf("%d pages: %s", read, condition)

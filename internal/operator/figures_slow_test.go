@@ -28,7 +28,6 @@ func countPages(t *testing.T, conn *pgx.Conn, now time.Time) map[string]int {
 		"whole ID":     `operator_find(ARRAY['order-10000077', 'order-77'])`,
 		"no such ID":   `operator_find(ARRAY['buyer77@example.com'])`,
 	} {
-		pgtest.Pages(t, conn, "SELECT payments."+call) // the first call reads the catalog
 		pages[name] = pgtest.Pages(t, conn, "SELECT payments."+call)
 	}
 	return pages

@@ -51,7 +51,6 @@ func TestOrdersOfNotification(t *testing.T) {
 	requireOrders("webhook:stripe:evt_1", `Órder\1`)
 	requireOrders("webhook:stripe:evt_2", "nobodys")
 	const question = "SELECT payments.operator_orders_of('webhook', 'webhook:stripe:%s')"
-	pgtest.Pages(t, conn, fmt.Sprintf(question, "evt_0")) // the first call also reads the catalog
 	for key, most := range map[string]int{"evt_1": 10, "evt_2": 10, "evt_none": 500} {
 		read := pgtest.Pages(t, conn, fmt.Sprintf(question, key))
 		t.Logf("%d pages: %s", read, key)

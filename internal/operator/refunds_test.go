@@ -42,7 +42,6 @@ func TestFailedRefundsReadLittle(t *testing.T) {
 		require.NoError(t, err)
 	}
 	const question = "SELECT payments.operator_movements('refund', p_status => 'failed')"
-	pgtest.Pages(t, conn, question) // the first call also reads the catalog
 	read := pgtest.Pages(t, conn, question)
 	t.Logf("%d pages", read)
 	require.Less(t, read, 200)

@@ -32,13 +32,11 @@ func countUndelivered(t *testing.T, conn *pgx.Conn) (count int, oldest *time.Tim
 	return count, oldest
 }
 
-// requireFewPages calls the statement once to fill the session's caches, and then counts its pages.
 func requireFewPages(t *testing.T, conn *pgx.Conn, statement string, most int) {
 	t.Helper()
-	if pgtest.OnCitus() { // the workers read the pages, and EXPLAIN cannot follow a call there
+	if pgtest.OnCitus() { // the workers read the pages
 		return
 	}
-	pgtest.Pages(t, conn, statement)
 	pages := pgtest.Pages(t, conn, statement)
 	t.Logf("%d pages: %s", pages, statement)
 	require.LessOrEqual(t, pages, most, statement)

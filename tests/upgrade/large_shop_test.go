@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
@@ -82,21 +81,9 @@ func TestOwedListOfAnUpgradedShopReadsTheSameForEachRow(t *testing.T) {
 			queryStrings(t, m.Conn, "SELECT sum(owed)::text FROM payments.returns WHERE merchant = 'many'"))
 		// The upgrade leaves old versions of rows, which the list would read until autovacuum removes them.
 		pgtest.RunScript(t, m.Conn, "VACUUM payments.returns, payments.orders")
-		return countBuffers(t, m.Conn, list)
+		return pgtest.Pages(t, m.Conn, list)
 	}
 	small, large := measure(*listedOrders/10), measure(*listedOrders)
 	t.Logf("five debts read %d and then %d buffers", small, large)
 	require.LessOrEqual(t, large, small*3/2)
-}
-
-func countBuffers(t *testing.T, conn *pgx.Conn, sql string) int {
-	pgtest.RunScript(t, conn, sql) // A connection's first call also plans its queries.
-	var plans []struct {
-		Plan struct {
-			Hit  int `json:"Shared Hit Blocks"`
-			Read int `json:"Shared Read Blocks"`
-		}
-	}
-	require.NoError(t, conn.QueryRow(t.Context(), "EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) "+sql).Scan(&plans))
-	return plans[0].Plan.Hit + plans[0].Plan.Read
 }

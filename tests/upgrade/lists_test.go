@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -26,7 +27,7 @@ func TestFilteredListsOfAnUpgradedShop(t *testing.T) {
 		for _, filter := range filters {
 			list := "SELECT order_id FROM payments.list_orders('shop', " + filter + ")"
 			require.NotEmpty(t, queryStrings(t, conn, list))
-			buffers = append(buffers, countBuffers(t, conn, list))
+			buffers = append(buffers, pgtest.Pages(t, conn, list))
 		}
 		return buffers
 	}

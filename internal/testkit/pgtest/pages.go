@@ -1,28 +1,26 @@
 package pgtest
 
 import (
-	"encoding/json"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/require"
 )
 
-// Pages returns how many pages a statement reads, including those read by the
-// functions that it calls.
+// Pages runs a statement, and returns how many pages of tables and indexes it and its functions read.
+//
+// The catalog is left out. A session reads it again whenever DDL in any database of the server has reset its caches.
 func Pages(t testing.TB, conn *pgx.Conn, statement string) int {
 	t.Helper()
-	var explained []byte
-	if err := conn.QueryRow(t.Context(), "EXPLAIN (ANALYZE, BUFFERS, FORMAT JSON) "+statement).Scan(&explained); err != nil {
-		t.Fatalf("explain %s: %v", statement, err)
-	}
-	var plans []struct {
-		Plan struct {
-			Hit  int `json:"Shared Hit Blocks"`
-			Read int `json:"Shared Read Blocks"`
-		}
-	}
-	if err := json.Unmarshal(explained, &plans); err != nil || len(plans) != 1 {
-		t.Fatalf("read the plan of %s: %v", statement, err)
-	}
-	return plans[0].Plan.Hit + plans[0].Plan.Read
+	const count = `SELECT sum(pg_stat_get_xact_blocks_fetched(oid))::bigint FROM pg_class WHERE oid >= 16384`
+	var before, after int
+	require.NoError(t, pgx.BeginFunc(t.Context(), conn, func(tx pgx.Tx) error {
+		batch := &pgx.Batch{}
+		batch.Queue("SET LOCAL max_parallel_workers = 0") // The counters are this process's own.
+		batch.Queue(count).QueryRow(func(row pgx.Row) error { return row.Scan(&before) })
+		batch.Queue(statement)
+		batch.Queue(count).QueryRow(func(row pgx.Row) error { return row.Scan(&after) })
+		return tx.SendBatch(t.Context(), batch).Close()
+	}), statement)
+	return after - before
 }
