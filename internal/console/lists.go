@@ -72,11 +72,15 @@ func (c *Console) list(what string) func(*visit) error {
 			From: cmp.Or(asked.Get("from"), asked.Get("day")), To: cmp.Or(asked.Get("to"), asked.Get("day")), Min: asked.Get("min"), Max: asked.Get("max"),
 			States: own.states, Providers: providers.Names(), Currency: asked.Get("currency"),
 		}
+		title := v.text(what)
+		if what == "cases" && body.State == "resolved" {
+			title = v.text("cases_closed")
+		}
 		query, problem := body.readFilters(v.zone)
 		query.After = asked.Get("after")
 		if problem != "" {
 			body.Problem = v.text(problem)
-			return v.render(http.StatusUnprocessableEntity, "list", v.text(what), body)
+			return v.render(http.StatusUnprocessableEntity, "list", title, body)
 		}
 		if asked.Get("format") == "csv" {
 			return v.download(operator.List(what), query, body.fileName())
@@ -99,7 +103,7 @@ func (c *Console) list(what string) func(*visit) error {
 		if query.After != "" {
 			body.First = body.address("", "")
 		}
-		return v.render(http.StatusOK, "list", v.text(what), body)
+		return v.render(http.StatusOK, "list", title, body)
 	}
 }
 

@@ -130,4 +130,5 @@ func TestATransferIsConfirmedBesideItsOrdersDispute(t *testing.T) {
 	closed := ann.submit(ann.get(orderPage), "/console/case", url.Values{"reason": {"responded"}})
 	require.Contains(t, closed.text(), "The case is closed.")
 	require.NotContains(t, ann.get("/console/cases?state=resolved").text(), "Due by")
+	require.Contains(t, ann.get("/console/cases?state=resolved").text(), "Closed cases")
 }
