@@ -93,11 +93,10 @@ func keyCases() map[string]conformance {
 			upstream: []reaction{made}, runs: 1,
 			steps: []step{{want: isMade}, {path: "/refunds", want: reused}},
 		},
-		"a caller that is sent elsewhere takes its key along": {
-			upstream: []reaction{{raw: http11(307, "Location: /b\r\n", "")}, {raw: http11(308, "Location: /c\r\n", "")}, made}, runs: 3,
+		"a caller that a router redirects takes its key along": {
+			upstream: []reaction{{raw: http11(308, "Location: /a/\r\n", "")}, made}, runs: 2,
 			steps: []step{
-				{path: "/a", want: want{status: 307}}, {path: "/b", want: want{status: 308}}, {path: "/c", want: isMade},
-				{path: "/c", want: isReplay},
+				{path: "/a", want: want{status: 308}}, {path: "/a/", want: isMade}, {path: "/a/", want: isReplay},
 			},
 		},
 		"FF-12 one key with two methods": {

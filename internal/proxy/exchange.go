@@ -132,7 +132,7 @@ func (x *exchange) handleResponse(response *http.Response) error {
 	if whole && isTruncated(response, body) {
 		return errTruncated
 	}
-	switch x.rule.classifyResponse(response.StatusCode, response.Header) {
+	switch x.rule.classifyResponse(response) {
 	case Store:
 		err = x.store(response, body, whole)
 	case Release:

@@ -42,7 +42,7 @@ const withRetryAfter = " with Retry-After"
 // end pairs a kind of upstream response, such as 429 or 5xx, with the default action for its key.
 type end struct {
 	name    string
-	matches func(status int, header http.Header) bool
+	matches func(*http.Response) bool
 	action  Action
 }
 
@@ -50,8 +50,7 @@ type end struct {
 // before its class, 4xx. A 429 releases the key because the work was not done. A 408 leaves the key in doubt because
 // the work may have been done.
 var ends = []end{
-	{"307", is(http.StatusTemporaryRedirect), Release},
-	{"308", is(http.StatusPermanentRedirect), Release},
+	{"slash redirect", isSlashRedirect, Release},
 	{"401", is(http.StatusUnauthorized), Release},
 	{"408", is(http.StatusRequestTimeout), InDoubt},
 	{"425", is(http.StatusTooEarly), Release},
@@ -67,37 +66,37 @@ var ends = []end{
 // brokenEnds maps the results without a complete response to their actions.
 var brokenEnds = map[string]Action{notSent: Release, cut: InDoubt, timeout: InDoubt}
 
-func is(status int) func(int, http.Header) bool {
-	return func(got int, _ http.Header) bool { return got == status }
+func is(status int) func(*http.Response) bool {
+	return func(got *http.Response) bool { return got.StatusCode == status }
 }
 
-func class(hundreds int) func(int, http.Header) bool {
-	return func(got int, _ http.Header) bool { return got/100 == hundreds }
+func class(hundreds int) func(*http.Response) bool {
+	return func(got *http.Response) bool { return got.StatusCode/100 == hundreds }
 }
 
-func isBusy(status int, header http.Header) bool {
-	return status == http.StatusServiceUnavailable && header.Get("Retry-After") != ""
+func isBusy(response *http.Response) bool {
+	return response.StatusCode == http.StatusServiceUnavailable && response.Header.Get("Retry-After") != ""
 }
 
 // classifyResponse returns the action for a complete response. It prefers the route's most specific setting, and then
 // the default in ends. A status outside 200 to 599 leaves the key in doubt.
-func (r *Rule) classifyResponse(status int, header http.Header) Action {
-	exact := strconv.Itoa(status)
-	if header.Get("Retry-After") != "" {
+func (r *Rule) classifyResponse(response *http.Response) Action {
+	exact := strconv.Itoa(response.StatusCode)
+	if response.Header.Get("Retry-After") != "" {
 		if action, ok := r.Ends[exact+withRetryAfter]; ok {
 			return action
 		}
 	}
-	for _, name := range []string{exact, strconv.Itoa(status/100) + "xx"} {
+	for _, name := range []string{exact, strconv.Itoa(response.StatusCode/100) + "xx"} {
 		if action, ok := r.Ends[name]; ok {
 			return action
 		}
 	}
-	if r.UpstreamIdempotent && status == http.StatusConflict {
+	if r.UpstreamIdempotent && response.StatusCode == http.StatusConflict {
 		return Release // the upstream may still be processing an earlier request with this key
 	}
 	for _, row := range ends {
-		if row.matches(status, header) {
+		if row.matches(response) {
 			return row.action
 		}
 	}

@@ -46,7 +46,6 @@ func (p *Proxy) relocate(r *http.Request, rule *Rule, status int, location strin
 		return location
 	}
 	scheme, target := strings.ToLower(cmp.Or(parts[1], p.upstream.Scheme)), cmp.Or(parts[3], "/")
-	repeatsRequest := status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
 	// The schemes may differ: a service that trusts X-Forwarded-Proto combines the client's with its own address.
 	switch host := trimPort(scheme, parts[2]); {
 	case strings.EqualFold(host, trimPort(p.upstream.Scheme, p.upstream.Host)):
@@ -54,11 +53,11 @@ func (p *Proxy) relocate(r *http.Request, rule *Rule, status int, location strin
 		if target, isWithin = stripPrefix(target, p.upstream); !isWithin {
 			return location
 		}
-		if p.upstream.Scheme == "https" && !repeatsRequest {
+		if p.upstream.Scheme == "https" && !repeatsRequest(status) {
 			return location // The upstream may be a public site.
 		}
-		if repeatsRequest && rule.UpstreamIdempotent && target != toggleSlash(r.URL.EscapedPath()) {
-			return location // The service replays by itself, where the proxy would reject the retry at the first path.
+		if repeatsRequest(status) && rule.UpstreamIdempotent && target != toggleSlash(r.URL.EscapedPath()) {
+			return location // The service replays by itself, where the proxy would reject the key at the new path.
 		}
 	case scheme != "http" || !strings.EqualFold(host, trimPort(scheme, r.Host)):
 		return location // With https, the proxy's host may be a redirect to TLS, which a path would turn into a loop.
@@ -67,6 +66,25 @@ func (p *Proxy) relocate(r *http.Request, rule *Rule, status int, location strin
 		target = "/." + target
 	}
 	return target + parts[4]
+}
+
+func repeatsRequest(status int) bool {
+	return status == http.StatusTemporaryRedirect || status == http.StatusPermanentRedirect
+}
+
+// isSlashRedirect reports whether a response sends its request to the same address with a trailing slash added or
+// removed, as a router does before any handler runs. Behind a gateway, a router may not know the scheme or the port.
+func isSlashRedirect(response *http.Response) bool {
+	if !repeatsRequest(response.StatusCode) {
+		return false
+	}
+	sent := response.Request
+	target, err := response.Location()
+	return err == nil && target.Path == toggleSlash(sent.URL.Path) &&
+		target.Query().Encode() == sent.URL.Query().Encode() &&
+		slices.ContainsFunc([]string{sent.URL.Host, sent.Host, sent.Header.Get("X-Forwarded-Host")}, func(host string) bool {
+			return strings.EqualFold((&url.URL{Host: host}).Hostname(), target.Hostname())
+		})
 }
 
 func trimPort(scheme, host string) string { return strings.TrimSuffix(host, defaultPorts[scheme]) }

@@ -72,6 +72,43 @@ func TestRedirectedClientStaysBehindTheGuard(t *testing.T) {
 	}
 }
 
+func TestOnlyASlashRedirectReleasesTheKey(t *testing.T) {
+	t.Parallel()
+	s, orders := newRedirectingShop(t, `routes:
+  - {path: /moved, ends: {"307": release}}
+  - {path: /kept, ends: {"307": store}}`)
+	for i, c := range []struct {
+		path, location string
+		status, runs   int
+	}{
+		{"/pay", "/pay/", 307, 2},
+		{"/pay", "pay/", 308, 2},
+		{"/pay/?a=b|c", "http://HOST/pay?a=b%7Cc", 307, 2},
+		{"/p%61y", "FORWARDED/pay/", 308, 2},
+		{"/pay", "/receipt", 307, 1},
+		{"/pay", "/receipt", 308, 1},
+		{"/pay", "/pay", 307, 1},
+		{"/pay", "", 307, 1},
+		{"/pay", "/pay/?paid=1", 307, 1},
+		{"/pay", "https://bank.example/pay/", 307, 1},
+		{"/pay", "/pay/", 303, 1},
+		{"/moved", "/pay", 307, 2},
+		{"/kept", "/kept/", 307, 1},
+	} {
+		key := strconv.Itoa(i)
+		for range 2 {
+			got, err := s.send(t.Context(), key, http.MethodPost, c.path, "one", http.Header{
+				"Idempotency-Key": {key}, "Authorization": {"alice"},
+				"X-Status": {strconv.Itoa(c.status)}, "X-Location": {c.location},
+			})
+			require.NoError(t, err)
+			require.Equal(t, c.status, got.status, c)
+			require.Equal(t, c.location == "", got.header.Get("Location") == "", c)
+		}
+		require.EqualValues(t, c.runs, orders.Swap(0), c)
+	}
+}
+
 func TestRetryIsLedToItsStoredPath(t *testing.T) {
 	t.Parallel()
 	s, orders := newRedirectingShop(t, "{}")

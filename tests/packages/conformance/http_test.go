@@ -126,8 +126,8 @@ func checkStatuses(t *testing.T, s *target) {
 		307: "307 replay", 308: "308 replay", 401: "201", 425: "201", 429: "201", 503: "201", 403: "403 replay",
 		408: doubt, 500: doubt, 502: doubt,
 	}
-	if s.isProxy() { // It cannot tell a handler's redirect from a router's.
-		retries[307], retries[308], retries[500] = "201", "201", "500 replay"
+	if s.isProxy() {
+		retries[500] = "500 replay"
 	}
 	for status, retry := range retries {
 		r, first := newRequest("/charges"), strconv.Itoa(status)
