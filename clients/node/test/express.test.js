@@ -145,3 +145,20 @@ test('a lost connection fails the request, and the retry runs it', async (t) => 
   const key = createKey()
   assert.deepEqual([await send(key), await send(key), await countRows(key)], ['500 internal_error', '201', 1])
 })
+
+test('a thrown 401, 425 or 429 leaves the key in doubt, unless the program says that it did nothing', async (t) => {
+  captureLog(t)
+  for (const status of [401, 425, 429]) {
+    const fail = () => { throw Object.assign(new Error('the mail service refused'), { status }) }
+    const release = (req, res, next) => next(req.claim.release())
+    for (const [retry, options, ...handlers] of [
+      ['409 outcome_unknown', {}, fail],
+      [`${status}`, {}, release, fail],
+      [`${status}`, { classify: () => 'no_effect' }, fail],
+      [`${status}`, {}, (req, res) => res.sendStatus(status)]
+    ]) {
+      const [send, key] = [await serve(t, guard.express({ scope, ...options }), ...handlers), createKey()]
+      assert.deepEqual([await send(key), await send(key)], [`${status}`, retry])
+    }
+  }
+})

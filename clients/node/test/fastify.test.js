@@ -4,15 +4,17 @@
 const assert = require('node:assert/strict')
 const { once } = require('node:events')
 const { readFileSync } = require('node:fs')
+const { ServerResponse } = require('node:http')
 const { connect } = require('node:http2')
 const { test } = require('node:test')
 const fastify = require('fastify')
 const { Guard, storeResponses } = require('..')
-const { captureLog, connectionString, createKey } = require('./support')
+const { captureLog, connectionString, createKey, createSender, waitUntil } = require('./support')
 
 const page = readFileSync(`${__dirname}/../docs/frameworks.md`, 'utf8')
 const guard = new Guard({ connectionString, claimTimeout: 60 })
-const guardRoute = new Function('guard', `return ${/function guardRoute[^]*?\n}/.exec(page)}`)(guard)
+const source = `return ${/function guardRoute[^]*?\n}/.exec(page)}`
+const guardRoute = new Function('guard', 'ServerResponse', source)(guard, ServerResponse)
 const guarded = guardRoute({ scope: 'shop' })
 const create = async (request, reply) => reply.code(201).send({})
 const createHeaders = () => ({ 'idempotency-key': createKey() })
@@ -47,6 +49,18 @@ test("a handler's success, decline or redirect is stored", async () => {
   }
 })
 
+test('a thrown 429 leaves the key in doubt, and one that is sent releases it', async (t) => {
+  captureLog(t)
+  const error = Object.assign(new Error('the mail service refused'), { statusCode: 429 })
+  for (const [retry, handler] of [
+    ['409', async () => { throw error }],
+    ['409', (request, reply) => { reply.send(error) }],
+    ['429', async (request, reply) => reply.code(429).send({})]
+  ]) {
+    assert.deepEqual(await injectTwice(fastify().post('/', { preHandler: guarded }, handler)), ['429', retry])
+  }
+})
+
 test("an error handler's 200 is not stored", async (t) => {
   captureLog(t)
   const app = fastify().setErrorHandler((error, request, reply) => reply.code(200).send({ code: 500 }))
@@ -68,4 +82,28 @@ test('a success is stored over HTTP/2, unless a hook fails', async (t) => {
   const [passing, failing] = [createHeaders(), { ...createHeaders(), 'x-fail': 'yes' }]
   assert.deepEqual([await send(passing), await send(passing)], ['201', '201 replay'])
   assert.deepEqual([await send(failing), await send(failing)], ['429', '409'])
+})
+
+test('hooks release what they took for a replay or a refusal, but do not change it', async (t) => {
+  const [ended, logged] = [[], []]
+  let taken = 0
+  const app = fastify({ forceCloseConnections: true }).post('/', {
+    onRequest: async () => { taken++ },
+    preHandler: guarded,
+    async onSend (request, reply, payload) {
+      taken--
+      ended.push([reply.statusCode, Boolean(request.raw.claim)])
+      return `[${payload}]`
+    },
+    onResponse: async (request, reply) => { logged.push(reply.statusCode) }
+  }, create)
+  const [send, key] = [createSender(await app.listen({ port: 0, host: '127.0.0.1' })), createKey()]
+  t.after(() => app.close())
+  for (const summary of ['201', '201 replay']) assert.deepEqual([await send(key), send.last.text], [summary, '[{}]'])
+  assert.equal(await send(key, { body: { other: 1 } }), '422 key_reused')
+  assert.equal(await send(), '400 idempotency_key_missing')
+  await waitUntil(() => logged.length === 4)
+  assert.equal(taken, 0)
+  assert.deepEqual(ended, [[201, true], [201, false], [422, false], [400, false]])
+  assert.deepEqual(logged, [201, 201, 422, 400])
 })

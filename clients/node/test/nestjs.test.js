@@ -25,7 +25,8 @@ async function serve (t, handler, settings = {}) {
   const app = await NestFactory.create(App, { logger: false, abortOnError: false, forceCloseConnections: true })
   t.after(() => app.close().catch(() => {}))
   app.useGlobalFilters({
-    catch: (error, host) => host.switchToHttp().getResponse().status(error.getStatus?.() ?? 200).json({ code: 500 })
+    catch: (error, host) => host.switchToHttp().getResponse()
+      .status(error.getStatus?.() ?? error.statusCode ?? 200).json({ code: 500 })
   })
   if (interceptor) app.useGlobalInterceptors({ intercept: (context, next) => interceptor(next.handle()) })
   await app.listen(0, '127.0.0.1')
@@ -70,6 +71,14 @@ test('an outer interceptor that fails after a success leaves the key in doubt', 
   for (const handler of [() => {}, (res) => { res.status(202) }]) {
     const send = await serve(t, handler, { interceptor, passthrough: true })
     assert.deepEqual(await sendTwice(send), ['429', '409 outcome_unknown'])
+  }
+})
+
+test("an HttpException's 429 releases the key, but another error's does not", async (t) => {
+  captureLog(t)
+  const foreign = Object.assign(new Error('the mail service refused'), { statusCode: 429 })
+  for (const [error, retry] of [[new HttpException('later', 429), '429'], [foreign, '409 outcome_unknown']]) {
+    assert.deepEqual(await sendTwice(await serve(t, () => { throw error })), ['429', retry])
   }
 })
 

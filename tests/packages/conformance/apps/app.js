@@ -38,7 +38,7 @@ async function charge (req, res, next) {
   const done = req.claim.recovered && await callProvider('GET', order) === 200
   const status = done ? 201 : await callProvider('POST', order, req.claim.downstreamKey)
   if (status === 503) req.claim.release()
-  if (status === 307 || status === 308) return res.sendStatus(status)
+  if ([307, 308, 401, 425, 429].includes(status)) return res.sendStatus(status)
   if (status !== 201) throw Object.assign(new Error('declined'), { status })
   if (then === 'head') return res.writeHead(201, 'Created').end(order)
   res.status(201).location(`/${order}`).attachment().cookie('seen', 'yes')
