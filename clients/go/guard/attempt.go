@@ -49,6 +49,7 @@ type attempt struct {
 
 	extending sync.Mutex
 	timer     *time.Timer // nil unless the lease is being extended
+	onClose   func()      // nil unless a request's handler has run
 }
 
 // perform calls the application's code with a context that carries the claim.

@@ -29,6 +29,9 @@ func (r record) bindBody() any {
 func (a *attempt) close(ctx context.Context, response record, result Result) *outcome {
 	var got outcome
 	var isClosed bool
+	if a.onClose != nil {
+		defer a.onClose()
+	}
 	if a.tx != nil {
 		defer func() {
 			isStored := got.name == "completed" || a.request.key == "" && isClosed

@@ -12,13 +12,12 @@ import (
 const blocksAnother = `SELECT EXISTS (SELECT FROM pg_catalog.pg_locks
 	WHERE NOT granted AND $1::bigint = ANY (pg_catalog.pg_blocking_pids(pid)))`
 
-// cancelIfOrphaned returns a context for the handler, which it cancels if the handler is stuck and its client has
-// disconnected. Such a handler would keep its connection and its locks forever. Call stop when the handler returns.
+// cancelIfOrphaned cancels the handler's context if the handler is stuck and its client has disconnected. Such a
+// handler would keep its connection and its locks forever. Call stop when the handler returns.
 //
 // A handler that is only slow may have charged already, so it gets maxLeases to finish. It is cancelled sooner, but not
 // within its first lease, if it holds up other work.
-func (a *Attempt) cancelIfOrphaned(work context.Context) (_ context.Context, stop func()) {
-	work, cancel := context.WithCancelCause(work)
+func (a *Attempt) cancelIfOrphaned(work context.Context, cancel context.CancelCauseFunc) (stop func()) {
 	returned := make(chan struct{})
 	var decided atomic.Bool // The cancellation and the handler's return each set it, and the first one wins.
 	timer := time.AfterFunc(a.route.lease, func() {
@@ -29,7 +28,7 @@ func (a *Attempt) cancelIfOrphaned(work context.Context) (_ context.Context, sto
 			cancel(cause)
 		}
 	})
-	return work, func() {
+	return func() {
 		a.wasCancelled = decided.Swap(true)
 		close(returned)
 		timer.Stop()

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -30,6 +31,7 @@ type Attempt struct {
 	isReplaced bool
 	// isHandlersRedirect means that the response is a 307 or 308 that no router has written.
 	isHandlersRedirect bool
+	hasForeignStatus   bool
 
 	// marker is the innermost StoreResponses of a route without a transaction. Only under guardtest can it be missing.
 	marker *marker
@@ -58,16 +60,19 @@ func (a *Attempt) WriteHeader(status int) {
 // has the same effect on the key as a second WriteHeader.
 func (a *Attempt) NoteReplaced() { a.isReplaced = a.route.connect == nil }
 
+// NoteForeignStatus records that an error which may be another service's has set the status. It then releases no key.
+func (a *Attempt) NoteForeignStatus() { a.hasForeignStatus = true }
+
 // Run calls the handler with a request that carries the claim, and returns its error. After an
 // error or a panic, the framework's error handler may still write a response before End. Either one cancels a success
 // that is already written, because it may be the failed commit of middleware after the guard.
 func (a *Attempt) Run(handler func(*http.Request) error) (err error) {
-	work, cancel := keepDeadline(a.incoming.Context())
-	defer cancel()
+	work, stopTimer := keepDeadline(a.incoming.Context())
+	work, cancel := context.WithCancelCause(work)
+	// The context ends with the request, as in net/http, but never before the attempt has closed.
+	a.onClose = func() { context.AfterFunc(a.incoming.Context(), func() { cancel(nil); stopTimer() }) }
 	if a.tx != nil {
-		var stop func()
-		work, stop = a.cancelIfOrphaned(work)
-		defer stop()
+		defer a.cancelIfOrphaned(work, cancel)()
 	}
 	returned := false
 	defer func() {
@@ -107,6 +112,8 @@ func (a *Attempt) End() {
 	response, result := a.Response(), a.classify()
 	if result == ByStatus && a.isHandlersRedirect {
 		result = Success
+	} else if result == ByStatus && a.hasForeignStatus && slices.Contains([]int{401, 425, 429}, response.Status) {
+		response.Status = http.StatusInternalServerError
 	}
 	var instead *outcome
 	// A handler that wrote nothing or that failed must not count as a success, whatever the status is.

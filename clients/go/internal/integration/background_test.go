@@ -121,7 +121,7 @@ func TestBackgroundQueriesAfterARollback(t *testing.T) {
 				f.key = newName()
 				contexts, log := make(chan context.Context, 1), f.captureLog()
 				f.send(f.serve(func(ctx context.Context) error {
-					contexts <- ctx
+					contexts <- context.WithoutCancel(ctx)
 					f.check(store.create(ctx, f.key))
 					return end(guard.FromContext(ctx))
 				}, store.join, guard.Optional()), key)
@@ -144,7 +144,7 @@ func TestLateStatementOfATenantFails(t *testing.T) {
 	store, tenant := f.openGormStore(guardgorm.Join, false), f.addTenant()
 	var ended context.Context
 	f.expect(f.serve(func(ctx context.Context) error {
-		ended = ctx
+		ended = context.WithoutCancel(ctx)
 		return store.create(ctx, f.key)
 	}, store.join, guard.TenantSchema(func(*http.Request) string { return tenant })), 0, "201")
 	if err := store.create(ended, f.key); !errors.Is(err, sql.ErrTxDone) {
@@ -308,4 +308,52 @@ func TestLateQueriesBehindAFullPoolAreLoggedOnce(t *testing.T) {
 			f.expectLog(log, 1, line)
 		})
 	}
+}
+
+func TestHandlersContextEndsAfterTheAttempt(t *testing.T) {
+	for name, status := range map[string]int{"success": http.StatusCreated, "decline": http.StatusPaymentRequired} {
+		run(t, "a forgotten transaction after a "+name, func(f *fixture) {
+			f.db.SetMaxOpenConns(1)
+			f.send(f.wrap(func(w http.ResponseWriter, r *http.Request) {
+				must(must(f.db.BeginTx(r.Context(), nil)).ExecContext(r.Context(), insertOrder, f.key))
+				w.WriteHeader(status)
+			}), f.key)
+			ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
+			defer cancel()
+			if err := f.db.PingContext(ctx); err != nil {
+				f.t.Fatalf("the transaction has kept the only connection: %v", err)
+			}
+			f.expect(nil, 0)
+		})
+	}
+	run(t, "a route with a transaction", func(f *fixture) {
+		contexts := make(chan context.Context, 1)
+		f.expect(f.serve(func(ctx context.Context) error {
+			contexts <- ctx
+			f.insert(ctx)
+			return nil
+		}, guard.JoinDB(f.db)), 1, "201")
+		select {
+		case <-(<-contexts).Done():
+		case <-time.After(time.Minute):
+			f.t.Error("the context has outlived its request")
+		}
+	})
+	run(t, "middleware commits after the client has left", func(f *fixture) {
+		var tx *sql.Tx
+		guarded := f.guard.Middleware(alice)
+		handler := guard.StoreResponses(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			ctx, leave := context.WithCancel(r.Context())
+			defer leave()
+			guarded(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				leave()
+				tx = must(f.db.BeginTx(r.Context(), nil))
+				must(tx.ExecContext(r.Context(), insertOrder, f.key))
+				w.WriteHeader(http.StatusCreated)
+			})).ServeHTTP(w, r.WithContext(ctx))
+			time.Sleep(50 * time.Millisecond) // A cancellation would roll back in the background.
+			f.check(tx.Commit())
+		}))
+		f.expect(handler, 1, "201")
+	})
 }

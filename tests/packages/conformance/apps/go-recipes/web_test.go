@@ -157,3 +157,35 @@ func TestEcho5RedirectsAndSecondResponses(t *testing.T) {
 		require.Equal(t, c.want, []int{first, retry, runs}, key)
 	}
 }
+
+// serviceError is the error of an SDK, with the status that its service has sent.
+type serviceError int
+
+func (e serviceError) Error() string   { return "the mail service refused" }
+func (e serviceError) StatusCode() int { return int(e) }
+
+func TestEcho5ReleasesKeysOnlyForItsOwnErrors(t *testing.T) {
+	p := newProject(t)
+	must(p.db.ExecContext(t.Context(), must(guard.SQL("guard"))))
+	g := must(guard.New(t.Context(), p.url))
+	defer g.Close()
+	g.SetClaimTimeout(time.Minute)
+	for key, c := range map[string]struct {
+		err  error
+		want []int // the first status, the retry's, and the handler's runs
+	}{
+		"foreign-401": {serviceError(401), []int{401, 409, 1}},
+		"foreign-429": {errors.Join(serviceError(429)), []int{429, 409, 1}},
+		"decline":     {serviceError(402), []int{402, 402, 1}},
+		"own-401":     {echo.ErrUnauthorized, []int{401, 401, 2}},
+		"own-425":     {echo.NewHTTPError(425, "later"), []int{425, 425, 2}},
+		"own-429":     {echo.ErrTooManyRequests, []int{429, 429, 2}},
+		"wrapped":     {echo.ErrTooManyRequests.Wrap(serviceError(429)), []int{429, 429, 2}},
+	} {
+		e, runs := echo.New(), 0
+		e.Use(guardecho5.StoreResponses, guardecho5.Middleware(g, func(*echo.Context) string { return "alice" }))
+		e.POST("/", func(*echo.Context) error { runs++; return c.err })
+		first, retry := post(t, e, key, ""), post(t, e, key, "")
+		require.Equal(t, c.want, []int{first.Code, retry.Code, runs}, key)
+	}
+}
