@@ -79,6 +79,28 @@ class APITest(AppTest):
             self.assertEqual([await self.post(self.key + name) for name in "ab"], ["201", "201"])
         self.assertEqual(sum("background tasks of the handler" in line for line in logs.output), 1)
 
+    async def test_task_of_a_dependency_runs_only_with_the_handler(self) -> None:
+        def queue_mail(tasks: BackgroundTasks) -> None:
+            tasks.add_task(mails.append, "sent")
+
+        mails = []
+        self.app.router.dependencies.append(Depends(queue_mail))
+        self.route()(receipt)
+        await self.expect("201", "201 replay")
+        await self.expect("422 key_reused", body=b"other")
+        await self.expect("400 idempotency_key_missing", key="")
+        self.assertEqual(mails, ["sent"])
+
+    async def test_status_of_another_services_error_releases_no_key(self) -> None:
+        class RateLimitError(Exception):
+            status = status_code = 429
+
+        def charge() -> None:
+            raise RateLimitError
+
+        self.route()(charge)
+        await self.expect("500", "409 outcome_unknown")
+
     async def test_task_runs_in_a_context_without_variables(self) -> None:
         async def charge(tasks: BackgroundTasks) -> None:
             tasks.add_task(mails.append, "sent")

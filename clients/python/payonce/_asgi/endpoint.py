@@ -154,6 +154,7 @@ class Endpoint:
             transaction.watch(context.get("is_task_cancelled", exchange.is_task_cancelled))
         exchange.responds_early = self._is_joined
         if refusal := await exchange.begin(self._options, request, owner, context, transaction, self._name):
+            tasks.tasks = []  # dependencies have queued these for a handler that will not run
             return refusal
         attempt = exchange.attempt
         if transaction:
