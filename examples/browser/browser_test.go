@@ -58,6 +58,21 @@ func TestFetch(t *testing.T) {
 		release()
 		finish(second, 2, 1)
 	})
+	t.Run("a second device during and after the payment", func(t *testing.T) {
+		p := s.begin(t, "fetch")
+		_, release := p.holdCharge(2)
+		p.runScript("localStorage.clear() ?? true") // The other device has the same login, but not the key.
+		p.do(chromedp.Reload())
+		p.pay(3)
+		p.waitForText(unknown)
+		release()
+		p.requireCharges(2)
+		p.runScript("fetch(document.forms[0].dataset.order, { method: 'POST', body: '{\"quantity\": 4}', headers: " +
+			"{ 'Content-Type': 'application/json', 'Idempotency-Key': 'late' } }).then((got) => got.status === 409)")
+		p.pay(3)
+		p.waitForText("Paid for 2.")
+		p.requireCharges(2)
+	})
 	for _, c := range []struct {
 		name                      string
 		disturb                   disturbance
@@ -100,10 +115,10 @@ func TestFetch(t *testing.T) {
 	})
 }
 
-// This shows that the checks above can fail: if the page does not store its key, the order is paid twice.
+// This shows that the checks above can fail: without the stored key and the reservation, the order is paid twice.
 func TestFetchWithoutTheStoredKeyPaysTwice(t *testing.T) {
 	t.Parallel()
-	p := startShop(t, "localStorage.setItem", "void ").begin(t, "fetch")
+	p := startShop(t, "localStorage.setItem", "void ", "!await reserveOrder", "void ").begin(t, "fetch")
 	_, release := p.holdCharge(2)
 	p.do(chromedp.Reload())
 	p.pay(2)

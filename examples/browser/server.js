@@ -5,7 +5,9 @@
 const { randomUUID } = require('node:crypto')
 const express = require('express')
 const { Guard } = require('payonce')
-const { createTables, authenticate, charge, findCharge, loadOrder, pool, saveOrder } = require('./shop')
+const {
+  createTables, authenticate, charge, findCharge, freeOrder, loadOrder, pool, reserveOrder, saveOrder
+} = require('./shop')
 
 const guard = new Guard({ settingsFrom: pool })
 const app = express().use(authenticate, express.urlencoded(), express.json())
@@ -67,8 +69,13 @@ app.get('/orders/:order', async (req, res) => {
 })
 
 app.post('/orders/:order', guard.express({ scope, wait: 10 }), async (req, res) => {
+  if (!await reserveOrder(scope(req), req.params.order)) { // another device is paying, or has paid
+    req.claim.release()
+    return res.sendStatus(409)
+  }
   const paid = await charge(scope(req), req.params.order, req.body?.quantity, req.claim.reference('charge'))
-  res.status(paid ? 201 : 402).json({ paid })
+  if (!paid) await freeOrder(scope(req), req.params.order)
+  return res.status(paid ? 201 : 402).json({ paid })
 })
 
 createTables().then(() => app.listen(Number(process.env.PORT ?? 8000), '127.0.0.1'))

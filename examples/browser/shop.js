@@ -51,4 +51,14 @@ const saveOrder = ({ buyer, id, paid, declines }) => pool.query(`
   INSERT INTO public.ticket_orders (buyer, order_id, paid, declines) VALUES ($1, $2, $3, $4)
   ON CONFLICT (buyer, order_id) DO UPDATE SET paid = $3, declines = $4`, [buyer, id, paid, declines])
 
-module.exports = { authenticate, charge, createTables, findCharge, loadOrder, pool, saveOrder }
+/** @type {(buyer: string, order: unknown) => Promise<boolean>} Returns false if the order is already reserved. */
+async function reserveOrder (buyer, order) {
+  const query = 'INSERT INTO public.ticket_reservations VALUES ($1, $2) ON CONFLICT DO NOTHING'
+  return (await pool.query(query, [buyer, order])).rowCount === 1
+}
+
+/** @type {(buyer: string, order: unknown) => Promise<unknown>} */
+const freeOrder = (buyer, order) =>
+  pool.query('DELETE FROM public.ticket_reservations WHERE buyer = $1 AND order_id = $2', [buyer, order])
+
+module.exports = { authenticate, charge, createTables, findCharge, freeOrder, loadOrder, pool, reserveOrder, saveOrder }
