@@ -40,12 +40,15 @@ type till struct {
 	page   string
 	alipay *pspsim.Simulator
 	env    []string
+	// key is the Idempotency-Key header of every payment.
+	key string
 }
 
 func newTill(t *testing.T) till {
 	page := readFile(t, "docs/own-table-payment-codes.md")
 	alipay, simulator := psptest.Simulate(t, pspsim.Options{Quiet: true, Buyer: pspsim.BuyerWaits})
-	return till{newDatabase(t, joinBlocks(t, page, "till", "sql")), page, alipay, listAlipaySettings(t, simulator.URL)}
+	tables := joinBlocks(t, page, "till", "sql")
+	return till{newDatabase(t, tables), page, alipay, listAlipaySettings(t, simulator.URL), "key-1"}
 }
 
 func listAlipaySettings(t *testing.T, simulatorURL string) []string {
@@ -79,7 +82,7 @@ func setWait(t *testing.T, at *process.Server, wait time.Duration) {
 func (s till) pay(t *testing.T, to *process.Server, buyer, code string) apiclient.Response {
 	header := http.Header{"Content-Type": {"application/json"}, "X-User": {buyer}}
 	body := fmt.Sprintf(`{"auth_code":%q}`, code)
-	return postUntilRun(t, apiclient.Client{URL: to.URL(), Header: header}, "/pay", "key-1", body)
+	return postUntilRun(t, apiclient.Client{URL: to.URL(), Header: header}, "/pay", s.key, body)
 }
 
 func (s till) reconcileDay(t *testing.T, at *process.Server) {
@@ -119,9 +122,11 @@ func TestRetriesCrossTheSwitchFromAnOwnTable(t *testing.T) {
 		require.Equal(t, []string{number}, s.list(t, "SELECT out_trade_no FROM orders WHERE buyer = $1", buyer))
 		require.JSONEq(t, fmt.Sprintf(`{"order":%q,"is_paid":true}`, number), s.pay(t, reconciler, buyer, code).Body)
 	}
-	for _, fault := range []string{"", "drop_after", "error_before"} {
-		t.Run("old, then new: "+fault, func(t *testing.T) { buy(t, before, after, after, fault) })
-		t.Run("new, then old: "+fault, func(t *testing.T) { buy(t, after, before, after, fault) })
+	for _, s.key = range []string{`"key\"1"`, "key-1"} {
+		for _, fault := range []string{"", "drop_after", "error_before"} {
+			t.Run(s.key+", old, then new: "+fault, func(t *testing.T) { buy(t, before, after, after, fault) })
+			t.Run(s.key+", new, then old: "+fault, func(t *testing.T) { buy(t, after, before, after, fault) })
+		}
 	}
 	t.Run("no retry", func(t *testing.T) { buy(t, after, nil, after, "drop_after") })
 
