@@ -212,7 +212,7 @@ func (p *purchase) act(action string) {
 func (p *purchase) sellOut() { p.exec(p.t, "UPDATE products SET stock = 0 WHERE sku = $1", p.buyer) }
 
 func (p *purchase) pass(d time.Duration) {
-	interval := fmt.Sprint(d.Seconds(), " seconds")
+	interval := fmt.Sprint(int64(d.Seconds()), " seconds")
 	p.passed.Add(int64(d.Seconds()))
 	p.ageKeys(p.t, interval)
 	p.exec(p.t, "UPDATE refunds SET due_at = due_at - $1::text::interval", interval)
@@ -233,7 +233,7 @@ func (p *purchase) settle() (end ending) {
 		p.reconcileAfter(d)
 	}
 	require.Empty(p.t, p.list(p.t, "SELECT key FROM guard.idempotency_keys WHERE note IS NOT NULL"+
-		" UNION SELECT charge FROM refunds"), "unfinished work")
+		" UNION SELECT charge FROM refunds WHERE NOT is_refunded"), "unfinished work")
 	paying := p.list(p.t, "SELECT charge FROM orders WHERE id = $1 AND charge IS NOT NULL", p.order)
 	for _, trade := range p.stripe.Trades()[p.earlier:] {
 		require.False(p.t, trade.Payable, "%s can still be paid", trade.TradeNo)

@@ -40,6 +40,7 @@ func TestCheckoutsWithStripe(t *testing.T) {
 				{"unfinished intents", findUnfinishedIntents}, {"disputes", endDisputes}, {"two tabs", payInTwoTabs},
 				{"responses", listResponses}, {"staff", recordByHand}, {"failing refund", failRefunds},
 				{"busy day", declineOnBusyDay}, {"repeated calls", repeatCalls}, {"last item", buyLastItem},
+				{"late refund failure", failRefundsLate},
 			} {
 				t.Run(scenario.name, func(t *testing.T) {
 					defer s.exec(t, "DELETE FROM guard.idempotency_keys; DELETE FROM refunds") // what a failure left
@@ -281,6 +282,8 @@ func failRefunds(t *testing.T, s *shop) {
 		"staff refund in the dashboard": func(p *purchase, _ string) {
 			require.NoError(t, s.stripe.RefundInCardDashboard("stripe", p.findIntent().TradeNo, 1000))
 			require.Equal(t, returned, p.settle())
+			p.reconcileAfter(month)
+			require.Empty(t, s.list(t, "SELECT charge FROM refunds"), "the check accepts another's refund")
 		},
 		"staff repay in another way": func(p *purchase, endRow string) {
 			require.Len(t, s.list(t, endRow), 1)
@@ -312,6 +315,33 @@ func failRefunds(t *testing.T, s *shop) {
 		require.Equal(t, []string{charge}, s.list(t, alert))
 		finish(p, endRow)
 	}
+}
+
+const month = 30 * 24 * time.Hour
+
+// failRefundsLate lets two refunds fail after Stripe has reported their success. The third one holds.
+func failRefundsLate(t *testing.T, s *shop) {
+	alert := joinBlocks(t, readFile(t, "docs/reconciling.md"), "alert", "sql")
+	endRow := joinBlocks(t, readFile(t, "docs/reference/reconciling.md"), "end refund", "sql")
+	p := s.placeOrder(t, visa)
+	charge := p.loseCharge()
+	p.sellOut()
+	for _, try := range []string{"2", "4"} {
+		require.Equal(t, returned, p.settle())
+		s.exec(t, "UPDATE refunds SET created_at = created_at - interval '25 hours'")
+		require.Empty(t, s.list(t, alert))
+		require.Empty(t, s.list(t, strings.Replace(endRow, "pi_123", charge, 1)), "staff must not repay it too")
+		p.act("refund_fails")
+		p.reconcileAfter(month)
+		require.Contains(t, s.server.ReadLog(), "the refund of "+charge+" failed on try "+try)
+		require.Equal(t, []string{charge}, s.list(t, alert))
+	}
+	require.Equal(t, returned, p.settle())
+	refunds := s.stripe.Requests()["stripe/refund"]
+	require.Positive(t, refunds)
+	p.reconcileAfter(month)
+	require.Empty(t, s.list(t, "SELECT charge FROM refunds"))
+	require.Equal(t, refunds, s.stripe.Requests()["stripe/refund"], "the check sends no refund")
 }
 
 func declineOnBusyDay(t *testing.T, s *shop) {

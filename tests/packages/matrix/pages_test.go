@@ -130,7 +130,7 @@ func (r *round) checkPageBalance(b *buyer) {
 	orders, charges := r.countOrders(b), r.listCharges(b)
 	assert.Len(r.t, charges, orders+r.countRefunds(b), "the orders and refunds of %s", b.cell)
 	assert.Zero(r.t, r.count("refunds AS r JOIN charges AS c ON c.id = r.charge JOIN orders AS o ON o.id = c.order_id"+
-		" WHERE sku = $1",
+		" WHERE sku = $1 AND NOT is_refunded",
 		b.order), "%s still has a queued refund", b.cell)
 	for _, charge := range charges {
 		assert.Equal(r.t, fmt.Sprint(price), charge.Amount, b.cell)
