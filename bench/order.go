@@ -24,18 +24,6 @@ const (
 	valgrindSlowdown = 50
 )
 
-// adoptNames lets today's Go code call the functions of comparedRelease. It changes only two names.
-const adoptNames = `
-ALTER TYPE payments.movement_result RENAME ATTRIBUTE charge TO payment;
-DO $do$
-DECLARE
-    v_source text := pg_get_functiondef('payments.apply_webhook'::regproc);
-BEGIN
-    DROP FUNCTION payments.apply_webhook;
-    EXECUTE regexp_replace(v_source, 'p_ttl(?! =>)', 'p_event_ttl', 'g');
-END;
-$do$`
-
 // measureOrder counts PostgreSQL's instructions for an order that is created, charged, paid and confirmed.
 func measureOrder(ctx context.Context, s *suite.Suite) error {
 	defer timeouts.SetFactor(timeouts.SetFactor(valgrindSlowdown))
@@ -44,9 +32,6 @@ func measureOrder(ctx context.Context, s *suite.Suite) error {
 		return err
 	}
 	defer func() { _ = counter.Stop(context.WithoutCancel(ctx)) }()
-	if err := release.Exec(ctx, adoptNames); err != nil {
-		return err
-	}
 	var counts, released, floor []float64
 	var counting errgroup.Group
 	counting.Go(func() (err error) {
