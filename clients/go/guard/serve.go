@@ -31,7 +31,8 @@ type Attempt struct {
 	isReplaced bool
 	// isHandlersRedirect means that the response is a 307 or 308 that no router has written.
 	isHandlersRedirect bool
-	hasForeignStatus   bool
+	// HasForeignStatus means that the status is that of an error which may be another service's. It releases no key.
+	HasForeignStatus bool
 
 	// marker is the innermost StoreResponses of a route without a transaction. Only under guardtest can it be missing.
 	marker *marker
@@ -59,9 +60,6 @@ func (a *Attempt) WriteHeader(status int) {
 // NoteReplaced records that a failure has replaced a successful status which the framework had not yet written. That
 // has the same effect on the key as a second WriteHeader.
 func (a *Attempt) NoteReplaced() { a.isReplaced = a.route.connect == nil }
-
-// NoteForeignStatus records that an error which may be another service's has set the status. It then releases no key.
-func (a *Attempt) NoteForeignStatus() { a.hasForeignStatus = true }
 
 // Run calls the handler with a request that carries the claim, and returns its error. After an
 // error or a panic, the framework's error handler may still write a response before End. Either one cancels a success
@@ -112,7 +110,7 @@ func (a *Attempt) End() {
 	response, result := a.Response(), a.classify()
 	if result == ByStatus && a.isHandlersRedirect {
 		result = Success
-	} else if result == ByStatus && a.hasForeignStatus && slices.Contains([]int{401, 425, 429}, response.Status) {
+	} else if result == ByStatus && a.HasForeignStatus && slices.Contains([]int{401, 425, 429}, response.Status) {
 		response.Status = http.StatusInternalServerError
 	}
 	var instead *outcome

@@ -75,9 +75,7 @@ func Middleware(g *guard.Guard, scope func(*echo.Context) string, options ...gua
 				attempt.WriteHeader(http.StatusInternalServerError)
 			}
 			if err != nil && attempt.Response().Status == 0 {
-				if hasForeignStatus(err) {
-					attempt.NoteForeignStatus()
-				}
+				attempt.HasForeignStatus = hasForeignStatus(err)
 				c.Echo().HTTPErrorHandler(c, err)
 				if attempt.Response().Status == 0 {
 					attempt.WriteHeader(http.StatusInternalServerError)
