@@ -43,8 +43,8 @@ func (r *Recovery) pacerOf(account, provider string) *pacer {
 	return p
 }
 
-// takeSpare takes calls that a look-up could do without. It never waits, and leaves half of a second's calls untouched,
-// so these calls do not lower the number of orders that a server can look up each second.
+// takeSpare takes the calls by which a full search exceeds a short one. It never waits, and leaves half of a second's
+// calls untouched, so these calls do not lower the number of orders that a server can look up each second.
 func (p *pacer) takeSpare(calls int) bool {
 	if clock.Simulated { // A simulation must not depend on real time.
 		return true

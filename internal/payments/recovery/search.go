@@ -18,7 +18,8 @@ const (
 	// maxUnknown ends a search after this many consecutive references that the provider does not know. Each
 	// declined or rejected charge may leave one.
 	maxUnknown = 10
-	// maxUnknownIfBusy replaces maxUnknown if the provider's rate limit leaves no room for the further queries.
+	// maxUnknownIfBusy replaces maxUnknown in a request's first search, if the provider's rate limit leaves no room for
+	// the further queries. The provider then stays unchecked, so direct debits and refunds wait for a full search.
 	maxUnknownIfBusy = 3
 	// maxUnknownIfListed replaces maxUnknown for an order that an operator has listed, until its payment is found.
 	maxUnknownIfListed = 120
@@ -157,9 +158,9 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 	lost.ID = payments.NewChargeID(installation, prefix, o.merchant, o.orderID, "")
 	forms := listReferenceForms(provider, prefix, lost)
 	listUnasked := func(allowed int) []lostReference { return o.listUnasked(lost, forms, verdicts, allowed) }
-	allowed := maxUnknownIfBusy
-	if o.prepay(lost, len(listUnasked(maxUnknown))-len(listUnasked(maxUnknownIfBusy))) {
-		allowed = maxUnknown
+	allowed, hasRoom := maxUnknown, o.prepay(lost, len(listUnasked(maxUnknown))-len(listUnasked(maxUnknownIfBusy)))
+	if !hasRoom && o.cause == forRequest && o.plan.Unchecked == nil {
+		allowed = maxUnknownIfBusy
 	}
 	// The search ends after the allowed number of consecutive references that the provider does not know. Each round
 	// queries the new references concurrently. If the provider knows one of them, another round follows.
@@ -182,7 +183,7 @@ func (o *orderSearch) searchLost(ctx context.Context, installation string, lost 
 		case o.plan.Listed && !hasList && allowed < maxUnknownIfListed && !o.hasListedPayment():
 			allowed = min(allowed+widenBy, maxUnknownIfListed)
 		default:
-			return true
+			return allowed >= maxUnknown
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -36,16 +37,13 @@ func (a emptyAccount) Query(context.Context, psp.Trade) psp.ChargeResult {
 	return psp.Response{Verdict: psp.NotFound}.ForCharge()
 }
 
-// offerOrders looks up new orders in a recovery window. It starts a number of them at once in each interval. It returns
-// how many were finished in time, and how many status queries that took.
+// inWindow runs look-ups in a recovery window, at one provider. It returns how many status queries they took.
 //
 // The clock is virtual and stands still while the processor or the database works, so only the rate limit counts.
-func offerOrders(t *testing.T, provider string, orders, atOnce int, interval time.Duration) (served string, calls int) {
-	w := newWorld(t, pgtest.New(t))
+func (w *world) inWindow(provider psp.Provider, work func(lookUp func(orderID string))) (calls int) {
 	w.ask("guard.mark_loss('1999-12-31')") // The virtual clock starts in 2000.
-	adapter := w.providers[slices.IndexFunc(w.providers, func(p psp.Provider) bool { return p.Name() == provider })]
-	account, log := emptyAccount{adapter, new(atomic.Int64)}, slog.New(slog.DiscardHandler)
-	synctest.Test(t, func(t *testing.T) {
+	account, log := emptyAccount{provider, new(atomic.Int64)}, slog.New(slog.DiscardHandler)
+	synctest.Test(w.t, func(t *testing.T) {
 		pool, err := pgxpool.New(t.Context(), w.db.AppURL)
 		require.NoError(t, err)
 		defer pool.Close()
@@ -53,37 +51,58 @@ func offerOrders(t *testing.T, provider string, orders, atOnce int, interval tim
 		require.NoError(t, err)
 		defer service.Halt()
 		lookups, amount := recovery.New(service, log), money.Money{Amount: price, Currency: "CNY"}
-		var running sync.WaitGroup
-		for n := range orders {
-			running.Go(func() {
-				assert.NoError(t, lookups.LookUpForRequest(t.Context(), "shop", fmt.Sprint("order", n), amount))
-			})
-			if (n+1)%atOnce == 0 {
-				time.Sleep(interval)
-			}
-		}
-		running.Wait()
+		work(func(orderID string) {
+			assert.NoError(t, lookups.LookUpForRequest(t.Context(), "shop", orderID, amount))
+		})
 	})
-	return w.ask("count(*) FROM payments.order_lookups WHERE unchecked = '{}'"), int(account.queries.Load())
+	return int(account.queries.Load())
+}
+
+func (w *world) findProvider(name string) psp.Provider {
+	return w.providers[slices.IndexFunc(w.providers, func(p psp.Provider) bool { return p.Name() == name })]
 }
 
 // The rate limits are 200 queries a second at WeChat Pay, and 400 at 2C2P. A search that stops at three unknown
-// references takes four and three queries, so it can serve 50 and 133 orders a second.
+// references takes four and three queries, so it can serve 50 and 133 orders a second. A full one takes seven more.
 func TestLongerSearchCostsAWindowNoOrders(t *testing.T) {
 	t.Parallel()
 	const seconds = 20
 	for _, test := range []struct {
 		provider         string
-		perSecond        int
+		perSecond, short int
 		queriesPerLookup float64
-	}{{"wechat", 18, 11}, {"wechat", 50, 4}, {"2c2p", 40, 10}, {"2c2p", 133, 3}} {
+	}{{"wechat", 18, 4, 11}, {"wechat", 50, 4, 4}, {"2c2p", 40, 3, 10}, {"2c2p", 133, 3, 3}} {
 		t.Run(fmt.Sprint(test.provider, " ", test.perSecond), func(t *testing.T) {
 			t.Parallel()
-			orders := seconds * test.perSecond
-			served, calls := offerOrders(t, test.provider, orders, 1, time.Second/time.Duration(test.perSecond))
-			t.Logf("%s of %d orders served, with %d queries", served, orders, calls)
-			require.Equal(t, fmt.Sprint(orders), served)
+			w, orders := newWorld(t, pgtest.New(t)), seconds*test.perSecond
+			calls := w.inWindow(w.findProvider(test.provider), func(lookUp func(string)) {
+				var running sync.WaitGroup
+				for n := range orders {
+					running.Go(func() { lookUp(fmt.Sprint("order", n)) })
+					time.Sleep(time.Second / time.Duration(test.perSecond))
+				}
+				running.Wait()
+			})
+			checked, err := strconv.Atoi(w.ask("count(*) FROM payments.order_lookups WHERE unchecked = '{}'"))
+			require.NoError(t, err)
+			require.Equal(t, test.short*orders+7*checked, calls, "every search ends in time, and only a full one counts")
 			require.InDelta(t, test.queriesPerLookup, float64(calls)/float64(orders), 0.2)
 		})
 	}
+}
+
+// The first order's search uses up the spare calls, so the second order's stops at three unknown references.
+func TestDirectDebitWaitsForTheFullSearch(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, pgtest.New(t))
+	const waiting = `ARRAY[payments.needs_lookup('shop', 'order2'),
+		payments.needs_lookup('shop', 'order2', 'wechat')]`
+	calls := w.inWindow(slowProvider{w.findProvider("wechat")}, func(lookUp func(string)) {
+		lookUp("order1")
+		lookUp("order2")
+		assert.Equal(t, "{f,t}", w.ask(waiting), "a QR code goes ahead, and a direct debit waits")
+		lookUp("order2")
+	})
+	require.Equal(t, 11+4+11, calls)
+	require.Equal(t, "{f,f}", w.ask(waiting))
 }

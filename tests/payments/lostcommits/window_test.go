@@ -156,14 +156,13 @@ func TestSweepKeepsToTheRateLimit(t *testing.T) {
 	limited := w.providers[slices.IndexFunc(w.providers, func(p psp.Provider) bool { return p.Name() == wechat.provider })]
 	service, err := payments.New(w.pool, []psp.Provider{slowProvider{limited}}, payments.DefaultConfig(), slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
-	w.openWindow()
+	w.openOldWindow("1 minute")
 	began := time.Now()
 	require.NoError(t, recovery.New(service, slog.New(slog.DiscardHandler)).Recover(t.Context()))
 	calls := w.simulator.Requests()["wechat/query"]
-	// A look-up needs four calls. It makes seven more if the allowance for requests, four times as large, has room.
+	// A look-up makes eleven calls. Seven come from the allowance for requests, four times as large, if that has room.
 	needed, spare := 4*orders, calls-4*orders
-	require.Positive(t, spare)
-	require.Zero(t, spare%7)
+	require.Equal(t, 7*orders, spare)
 	// The allowed number of calls grows with the elapsed time, so a slow machine cannot make these checks fail.
 	allowed := slowRate * (1 + time.Since(began).Seconds())
 	require.LessOrEqual(t, float64(needed), allowed)
