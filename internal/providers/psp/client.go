@@ -45,15 +45,8 @@ func IsAddress(text string) bool {
 // The client does not follow redirects, for two reasons. A request's content should not go to another host. And a
 // failure to connect to the second host would yield ErrUnsent, although the first host has received the request.
 func NewClient(base *http.Client) *http.Client {
-	if base == nil {
-		base = http.DefaultClient
-	}
-	client := *base
-	next := client.Transport
-	if next == nil {
-		next = http.DefaultTransport
-	}
-	client.Transport = bounded{unsentMarker{next}}
+	client := *cmp.Or(base, http.DefaultClient)
+	client.Transport = transport{cmp.Or(client.Transport, http.DefaultTransport)}
 	client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return &client
 }
@@ -73,20 +66,20 @@ func WithConnectTimeout(ctx context.Context, timeout time.Duration) context.Cont
 
 var errConnectTimeout = errors.New("the connection attempt timed out")
 
-type unsentMarker struct{ next http.RoundTripper }
+type transport struct{ next http.RoundTripper }
 
 // RoundTrip adds ErrUnsent to the error if connecting failed and no earlier try of this request got a connection.
 // After any other error, the provider may have received the request.
 //
 // RoundTrip also applies the connect timeout. That works only if the next transport reports its connection attempts
 // through httptrace.
-func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
+func (t transport) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(request.Context())
 	timeout, _ := ctx.Value(connectTimeoutKey{}).(time.Duration)
 	timer := time.AfterFunc(math.MaxInt64, func() { cancel(errConnectTimeout) })
 	defer timer.Stop()
 	var attempted, connected atomic.Bool
-	response, err := m.next.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+	response, err := t.next.RoundTrip(request.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) {
 			attempted.Store(true)
 			timer.Reset(cmp.Or(timeout, defaultConnectTimeout))
@@ -99,7 +92,8 @@ func (m unsentMarker) RoundTrip(request *http.Request) (*http.Response, error) {
 	if err == nil {
 		recordResponse(ctx, response)
 		reportRetryAfter(ctx, response)
-		response.Body = releasingBody{response.Body, cancel}
+		limit, _ := ctx.Value(responseLimitKey{}).(int)
+		response.Body = &boundedBody{releasingBody{response.Body, cancel}, cmp.Or(limit, maxResponseSize)}
 		return response, nil
 	}
 	cancel(nil)
@@ -122,18 +116,7 @@ func (b releasingBody) Close() error {
 	return b.ReadCloser.Close()
 }
 
-// bounded limits the size of response bodies, including those that an SDK reads.
-type bounded struct{ next http.RoundTripper }
-
-func (b bounded) RoundTrip(request *http.Request) (*http.Response, error) {
-	response, err := b.next.RoundTrip(request)
-	if err == nil {
-		limit, _ := request.Context().Value(responseLimitKey{}).(int)
-		response.Body = &boundedBody{response.Body, cmp.Or(limit, maxResponseSize)}
-	}
-	return response, err
-}
-
+// boundedBody limits the size of a response body, including one that an SDK reads.
 type boundedBody struct {
 	io.ReadCloser
 	left int

@@ -1,6 +1,7 @@
 package wechat
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -19,15 +20,8 @@ func redirected(base *http.Client, address string) (*http.Client, error) {
 	if to.Path == "" {
 		to.Path = "/" // JoinPath would turn an empty path into a relative one
 	}
-	if base == nil {
-		base = http.DefaultClient
-	}
-	client := *base
-	next := client.Transport
-	if next == nil {
-		next = http.DefaultTransport
-	}
-	client.Transport = redirector{to: to, next: next}
+	client := *cmp.Or(base, http.DefaultClient)
+	client.Transport = redirector{to: to, next: cmp.Or(client.Transport, http.DefaultTransport)}
 	return &client, nil
 }
 
