@@ -32,7 +32,7 @@ import (
 func recordExamples(t *testing.T) map[string][]string {
 	t.Helper()
 	r := newRecorder(t)
-	r.show("setStock", 200, "PUT /v1/stock/tea", "", `{"on_hand":10}`)
+	r.show("setStock", 200, "PUT /v1/stock/tea", "count-tea-1", `{"on_hand":10}`)
 	r.show("adjustStock", 200, "POST /v1/stock/tea/adjustments", "broken-cup-1", `{"delta":-1}`)
 	r.show("createOrder", 201, "POST /v1/orders", "create-1001",
 		`{"order_id":"1001","amount":1000,"currency":"CNY","items":[{"sku":"tea","quantity":2}]}`)

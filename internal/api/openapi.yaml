@@ -751,7 +751,7 @@ paths:
       tags: [stock]
       parameters:
         - $ref: '#/components/parameters/RequestId'
-        - $ref: '#/components/parameters/OptionalIdempotencyKey'
+        - $ref: '#/components/parameters/IdempotencyKey'
       requestBody:
         required: true
         content:
@@ -1073,9 +1073,9 @@ webhooks:
       security: []
       parameters:
         - { name: Idempotency-Key, in: header, required: true, description: The event's ID., schema: { type: string } }
-        - { name: webhook-id, in: header, description: The ID that is signed., schema: { type: string } }
-        - { name: webhook-timestamp, in: header, description: Seconds since 1970., schema: { type: string } }
-        - { name: webhook-signature, in: header, description: One for each secret., schema: { type: string } }
+        - { name: webhook-id, in: header, required: true, description: The ID that is signed., schema: { type: string } }
+        - { name: webhook-timestamp, in: header, required: true, description: Seconds since 1970., schema: { type: string } }
+        - { name: webhook-signature, in: header, required: true, description: One for each secret., schema: { type: string } }
       requestBody:
         required: true
         content:
@@ -1106,8 +1106,6 @@ components:
       required: false
       description: An id for the logs; made here when it is missing, longer than 128 characters or not printable ASCII.
       schema: { type: string }
-    OptionalIdempotencyKey:
-      { name: Idempotency-Key, in: header, description: Keeps a late retry from undoing a sale., schema: { type: string } }
     Sku:
       { name: sku, in: path, required: true, example: tea, schema: { type: string, minLength: 1, maxLength: 128 } }
     OrderFilter:
@@ -1387,7 +1385,7 @@ components:
       additionalProperties: false
       properties:
         order_id:
-          description: Your ID for the order; payonce generates one if it is absent. It must be unique for a listed merchant, or among all unlisted merchants. If the provider accepts it, it is also the merchant reference there.
+          description: Your ID for the order; payonce generates one if it is absent. It must be unique for a listed merchant, or among all unlisted merchants.
           $ref: '#/components/schemas/OptionalId'
         amount: { $ref: '#/components/schemas/Amount' }
         currency: { $ref: '#/components/schemas/RequestCurrency' }

@@ -69,17 +69,9 @@ func (api *API) getStock(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// putStock is PUT /v1/stock/{sku}. The idempotency key is optional. Without a key, a late retry sets the quantity
-// again, which undoes any sale since the first request.
+// putStock is PUT /v1/stock/{sku}. Its idempotency key keeps a late retry from undoing a sale.
 func (api *API) putStock(w http.ResponseWriter, r *http.Request) {
-	var request guard.Request
-	var ok bool
-	if r.Header.Get("Idempotency-Key") == "" {
-		request.Scope, ok = api.authenticate(w, r)
-	} else {
-		request, ok = api.authenticateWithKey(w, r)
-	}
-	if ok {
+	if request, ok := api.authenticateWithKey(w, r); ok {
 		api.changeStock(w, r, payments.StockChange{Guard: request}, "on_hand", 0)
 	}
 }

@@ -326,8 +326,8 @@ var cases = map[string]advice{
 	"fraud_warning": {
 		i18n.Text{"Possible fraud", "疑似欺诈"},
 		i18n.Text{
-			"The buyer's bank says that this payment may be fraud. The money is still with you.",
-			"买家的发卡行提示该笔付款可能存在欺诈，款项目前仍在您的账户中。",
+			"The buyer's bank or the provider says that this payment may be fraud. The money is still with you.",
+			"买家的发卡行或支付渠道提示该笔付款可能存在欺诈，款项目前仍在您的账户中。",
 		},
 		i18n.Text{
 			"Check the order before you ship. If it looks wrong, refund it now: that spares you a dispute and its fee.",

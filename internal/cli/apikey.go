@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
@@ -31,15 +33,19 @@ func newAPIKeyCreate() *cobra.Command {
 A merchant can have several keys, so you can rotate them without downtime.
 
 --may read allows reading. --may charge also allows creating, charging and
-cancelling orders. --may refund also allows refunds, refusals and stock changes.
+cancelling orders. --may refund allows everything, including refunds, refusals,
+imports, erasure and stock changes.
 
-With --merchants, it refuses a merchant that could not charge, because the file lists only others.`,
+A second merchant needs --merchants, and the file must list it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := s.rejectUnlisted(merchant); err != nil {
 				return err
 			}
 			return s.withDatabase(cmd.Context(), func(conn *pgx.Conn) error {
+				if err := s.rejectSecondMerchant(cmd.Context(), conn, merchant); err != nil {
+					return err
+				}
 				apiKey, err := apikeys.Create(cmd.Context(), conn, merchant, label, apikeys.Permission(may))
 				if err != nil {
 					return err
@@ -60,6 +66,18 @@ With --merchants, it refuses a merchant that could not charge, because the file 
 	addFormatFlags(cmd)
 	_ = cmd.MarkFlagRequired("merchant")
 	return cmd
+}
+
+// rejectSecondMerchant refuses a new name without a merchants file, if another merchant has a valid key.
+func (s *settings) rejectSecondMerchant(ctx context.Context, conn *pgx.Conn, merchant string) error {
+	keys, err := apikeys.List(ctx, conn, "")
+	isKnown := slices.ContainsFunc(keys, func(k apikeys.Key) bool { return k.Merchant == merchant })
+	other := slices.IndexFunc(keys, func(k apikeys.Key) bool { return k.RevokedAt == nil && k.Merchant != devMerchant })
+	if s.merchantsFile != "" || isKnown || other < 0 {
+		return err
+	}
+	return fmt.Errorf("merchant %q would share the stock, order IDs and webhooks of %q: use that name, "+
+		"or list both in a file and give --merchants (docs/merchants.md)", merchant, keys[other].Merchant)
 }
 
 func newAPIKeyList() *cobra.Command {

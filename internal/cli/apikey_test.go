@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -82,9 +83,9 @@ func TestAPIKeyIsMadeAndRevoked(t *testing.T) {
 
 	// A label from a terminal that does not use UTF-8 is stored with a
 	// replacement character.
-	text, code = command(t, "", "apikey", "create", "--merchant", "cafe", "--label", "caf\xe9", "--database-url", db.URL)
+	text, code = command(t, "", "apikey", "create", "--merchant", "shop", "--label", "caf\xe9", "--database-url", db.URL)
 	require.Zero(t, code, text)
-	require.Equal(t, "caf\ufffd", one(t, db.Conn(t), `SELECT label FROM payments.api_keys WHERE merchant = 'cafe'`))
+	require.Equal(t, "caf\ufffd", one(t, db.Conn(t), `SELECT label FROM payments.api_keys WHERE label LIKE 'caf%'`))
 }
 
 func TestAPIKeysThatAreRejected(t *testing.T) {
@@ -114,4 +115,24 @@ func TestAPIKeysThatAreRejected(t *testing.T) {
 		require.Equal(t, exitFailed, code)
 		require.Contains(t, text, "(SQLSTATE 42501): connect as the owner", args)
 	}
+}
+
+func TestASecondMerchantNeedsAMerchantsFile(t *testing.T) {
+	t.Parallel()
+	db, file := pgtest.New(t), filepath.Join(t.TempDir(), "merchants.yaml")
+	create := func(want int, merchant string, args ...string) string {
+		text, code := command(t, "", append([]string{"apikey", "create", "--database-url", db.URL, "--merchant", merchant},
+			args...)...)
+		require.Equal(t, want, code, text)
+		return strings.TrimSpace(text)
+	}
+	create(0, devMerchant)
+	misspelled := create(0, "shpo")
+	require.Contains(t, create(exitFailed, "shop"), `would share the stock, order IDs and webhooks of "shpo"`)
+	runForOutput(t, db.URL, "apikey revoke "+apikeys.DeriveID(misspelled))
+	create(0, "shop")
+
+	writeMerchants(t, file, "shop", "cafe")
+	create(0, "cafe", "--merchants", file)
+	create(0, "cafe") // A merchant that exists can rotate its keys.
 }

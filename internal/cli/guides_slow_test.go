@@ -71,7 +71,7 @@ func TestGuides(t *testing.T) {
 	read := func(page, text string) string { return readCommands(t, page, text) }
 	charge, simulator := read("../README.md", "my-first-payment"), read("psp/simulator.md", "pspsim")
 	const awaitPaid = `await 'payonce orders list --state paid --json | grep -F order-1'` + "\n"
-	const withOwnKey = `key=$(payonce apikey create --merchant tea-shop)` + "\n"
+	const withOwnKey = `key=$(payonce apikey create --merchants merchants.yaml --merchant tea-shop)` + "\n"
 	chargeWithOwnKey := strings.ReplaceAll(charge, "sk_dev_payonce", "'$key'")
 	for name, script := range map[string]string{
 		"stock and webhooks": "start payonce dev\n" + charge + awaitPaid + read("webhooks.md", "events resend") + read("reference/client.md", "/v1/stock") +

@@ -81,7 +81,11 @@ func (s *settings) service(ctx context.Context, adjustments ...func(*payments.Po
 	if err != nil {
 		return nil, nil, err
 	}
-	if service, err = payments.NewForCommand(ctx, pool, set[""].Providers, newWarningLog(), append(adjustments, s.applyPrefix)...); err != nil {
+	adjustments = append(adjustments, s.applyPrefix)
+	if service, err = payments.NewForCommand(ctx, pool, set[""].Providers, newWarningLog(), adjustments...); err == nil {
+		_, err = set.CheckAccountIDs(ctx, pool, service.Policy().AccountIDs)
+	}
+	if err != nil {
 		pool.Close()
 		return nil, nil, err
 	}

@@ -57,6 +57,9 @@ func (s *settings) withAccounts(ctx context.Context, merchant string, needProvid
 	}
 	return s.withPool(ctx, func(pool *pgxpool.Pool) error {
 		stored, err := payments.ReadPolicy(ctx, pool)
+		if err == nil {
+			_, err = set.CheckAccountIDs(ctx, pool, stored.AccountIDs)
+		}
 		if err != nil {
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -121,8 +122,8 @@ func (s *settings) requireListed(merchant string) error {
 	if s.merchantsFile == "" {
 		return errors.New("--merchant needs the merchants file: give --merchants or set PAYONCE_MERCHANTS")
 	}
-	listed, err := merchants.IsListed(s.merchantsFile, merchant)
-	if err == nil && !listed {
+	names, err := merchants.ListNames(s.merchantsFile)
+	if err == nil && !slices.Contains(names, merchant) {
 		return fmt.Errorf("%s does not list merchant %q", s.merchantsFile, merchant)
 	}
 	return err

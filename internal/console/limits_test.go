@@ -37,7 +37,7 @@ func TestWhatTheAPIAcceptsCanBeReadBack(t *testing.T) {
 			for i := range 2 {
 				sku := fmt.Sprint(strings.Repeat("s", 127), i)
 				items = append(items, `{"sku":"`+sku+`","quantity":1000000}`)
-				got := api.Send(t.Context(), http.MethodPut, "/v1/stock/"+sku, "", `{"on_hand":1000000}`)
+				got := api.Send(t.Context(), http.MethodPut, "/v1/stock/"+sku, sku, `{"on_hand":1000000}`)
 				require.Equal(t, http.StatusOK, got.Status, got.Body)
 			}
 			metadata := `"metadata":{` + strings.Join(members, ",") + `}`

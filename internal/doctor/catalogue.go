@@ -259,7 +259,7 @@ var catalogue = map[Code]explanation{
 		"Sign up for it in the provider's console, or do not offer it."},
 	ProviderPermission: {Problem, "The key or application may not make a call that payonce needs for charges, refunds, disputes, recovery or statements.",
 		"Grant the permission in the provider's console."},
-	ProviderWebhook: {Warning, "Without the provider's webhooks, payments are noticed late, and disputes and dashboard refunds not at all.",
+	ProviderWebhook: {Warning, "Without the provider's webhooks, payments, disputes and dashboard refunds are noticed late.",
 		"Have the provider send its webhooks to /webhooks/PROVIDER at your server's public address."},
 	ProviderAnswer: {Warning, "The provider sent an unexpected response.",
 		"Read its response, and retry in a few minutes."},

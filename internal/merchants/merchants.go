@@ -90,6 +90,38 @@ func (s Set) CheckComplete(ctx context.Context, db guard.DB, previous Set) error
 	return nil
 }
 
+const hasChargesSQL = `SELECT payments.has_charges(p_account => $1::text, p_provider => $2::text)`
+
+// CheckAccountIDs returns an error if s replaces a provider account that has charges, because the new account would
+// report them as unpaid. It takes the stored payments.Policy.AccountIDs, and returns those to store. They keep the IDs
+// of providers that s lacks, which may come back.
+func (s Set) CheckAccountIDs(ctx context.Context, db guard.DB, stored map[string]string) (map[string]string, error) {
+	ids := map[string]string{}
+	maps.Copy(ids, stored)
+	for name, merchant := range s {
+		for _, provider := range merchant.Providers {
+			key, id := provider.Name()+"/"+name, provider.Policy().AccountID
+			if ids[key] = id; stored[key] == "" || stored[key] == id {
+				continue
+			}
+			var hasCharges bool
+			if err := db.QueryRow(ctx, hasChargesSQL, name, provider.Name()).Scan(&hasCharges); err != nil {
+				return nil, fmt.Errorf("look for the charges of a replaced provider account: %w", err)
+			}
+			if hasCharges {
+				source := "the environment"
+				if name != "" {
+					source = fmt.Sprintf("merchant %q", name)
+				}
+				return nil, fmt.Errorf("the %s account of %s is %q, but its charges were made with %q: set that one "+
+					"again, and see docs/rotating-keys.md#move-to-another-provider-account",
+					provider.Name(), source, id, stored[key])
+			}
+		}
+	}
+	return ids, nil
+}
+
 // Source says where the configuration comes from.
 type Source struct {
 	// Path is the merchants file; empty if there is none.
@@ -143,12 +175,6 @@ func (s Source) Load() (Set, error) {
 		}
 	}
 	return set, nil
-}
-
-// IsListed reports whether a merchants file lists a merchant. It reads no secrets.
-func IsListed(path, merchant string) (bool, error) {
-	names, err := ListNames(path)
-	return slices.Contains(names, merchant), err
 }
 
 // ListNames returns the merchants of a merchants file. It reads no secrets.

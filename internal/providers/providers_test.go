@@ -51,6 +51,7 @@ func configurations(t *testing.T) map[string]map[string]string {
 		"2c2p": {
 			"PAYONCE_2C2P_MERCHANT_ID": keys.TwoCTwoPMerchantID, "PAYONCE_2C2P_SECRET_KEY_FILE": file(keys.TwoCTwoPSecretKey + "\n"),
 			"PAYONCE_2C2P_PRIVATE_KEY_FILE": file(keys.TwoCTwoPMerchantPrivateKey), "PAYONCE_2C2P_PUBLIC_KEY": keys.TwoCTwoPPublicKey,
+			"PAYONCE_2C2P_TIME_ZONE": "+07:00",
 		},
 		"stripe": {
 			"PAYONCE_STRIPE_SECRET_KEY_FILE": file(keys.StripeSecretKey + "\n"),

@@ -29,6 +29,7 @@ func (k *Keys) Environment(simulator, server string) map[string]string {
 		"PAYONCE_2C2P_SECRET_KEY":      k.TwoCTwoPSecretKey,
 		"PAYONCE_2C2P_PRIVATE_KEY":     k.TwoCTwoPMerchantPrivateKey,
 		"PAYONCE_2C2P_PUBLIC_KEY":      k.TwoCTwoPPublicKey,
+		"PAYONCE_2C2P_TIME_ZONE":       "+08:00",
 		"PAYONCE_2C2P_NOTIFY_URL":      server + "/webhooks/2c2p",
 		"PAYONCE_2C2P_BASE_URL":        simulator + "/2c2p",
 		"PAYONCE_2C2P_MAINTENANCE_URL": simulator + "/2c2p/PaymentAction/2.0/action",

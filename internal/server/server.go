@@ -111,10 +111,10 @@ func (s *Server) Reload(ctx context.Context, set, previous merchants.Set) error 
 	if err != nil {
 		return err
 	}
-	// Another server may have stored newer settings since this one started, so change only the prefixes.
+	// Another server may have stored newer settings since this one started, so change only what the file decides.
 	stored, err := payments.ReadPolicy(ctx, s.pool)
 	if err == nil && stored.Recorded {
-		stored.AccountPrefixes = policy.AccountPrefixes
+		stored.AccountPrefixes, stored.AccountIDs = policy.AccountPrefixes, policy.AccountIDs
 		err = payments.RecordPolicy(ctx, s.pool, stored.Policy)
 	}
 	if err != nil {
@@ -209,6 +209,9 @@ func (s *Server) checkMerchants(ctx context.Context, set, previous merchants.Set
 		stored = payments.StoredPolicy{Recorded: true}
 	} else if stored.Simulated {
 		stored = payments.StoredPolicy{}
+	}
+	if policy.AccountIDs, err = set.CheckAccountIDs(ctx, s.pool, stored.AccountIDs); err != nil {
+		return policy, err
 	}
 	policy.OriginalPrefixes = stored.OriginalPrefixes
 	policy.AccountPrefixes, err = choosePrefixes(stored, set)

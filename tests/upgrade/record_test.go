@@ -51,7 +51,7 @@ func TestRecordData(t *testing.T) {
 		SELECT payments.create_api_key(sha256('sk_revoked'), 'shop', 'old');
 		SELECT payments.revoke_api_key(left(encode(sha256('sk_revoked'), 'hex'), 16));
 		SELECT payments.set_stock('tea', 100), payments.set_stock('rare', 1)`)
-	runCommand(t, r.db, r.program, "apikey", "create", "--merchant", "other", "--may", "read")
+	r.exec(`SELECT payments.create_api_key(sha256('sk_other'), 'other', '', 'read')`)
 	// The database dump must include a recovery window that ended as "harmless", meaning that nothing was lost. Create
 	// that window first: the test later loses a charge on purpose, and after that no window can end as harmless.
 	runCommand(t, r.db, r.program, "recover", "--since", "1h")

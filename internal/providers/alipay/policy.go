@@ -23,6 +23,7 @@ const (
 // Policy implements psp.Provider.
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
+		AccountID:    p.config.AppID,
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
 		LostRefundWait: inFlightWindow, CancelRefunds: true, ReportsCancelRefunds: true,
 		CancelAfter: passwordTime, QueryLag: queryLag, RefundGap: 3 * time.Second, Currencies: []string{"CNY"},

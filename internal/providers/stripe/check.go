@@ -22,7 +22,7 @@ var neededEvents = []sdk.EventType{
 	sdk.EventTypePaymentIntentSucceeded, sdk.EventTypeCheckoutSessionExpired, sdk.EventTypeCheckoutSessionAsyncPaymentFailed,
 	sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed,
 	sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeClosed,
-	sdk.EventTypeRadarEarlyFraudWarningCreated,
+	sdk.EventTypeRadarEarlyFraudWarningCreated, sdk.EventTypeReviewOpened,
 }
 
 const (

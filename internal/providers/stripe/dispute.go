@@ -164,20 +164,24 @@ func classifyDispute(dispute *sdk.Dispute) psp.Event {
 	}
 }
 
-// warningEvent reports a payment that the issuer has flagged as fraudulent
-// (docs.stripe.com/api/radar/early_fraud_warnings/object).
+// warningEvent reports a payment that the issuer has flagged as fraudulent, or that is under review in Radar
+// (docs.stripe.com/api/radar/early_fraud_warnings/object and docs.stripe.com/api/radar/reviews/object).
 func (p *Provider) warningEvent(ctx context.Context, n psp.Notification, object json.RawMessage) (psp.Notification, error) {
-	var warning sdk.RadarEarlyFraudWarning
-	if err := json.Unmarshal(object, &warning); err != nil {
-		return n, fmt.Errorf("read the early fraud warning: %w", err)
+	var warning struct {
+		sdk.RadarEarlyFraudWarning
+		IsOpenReview bool `json:"open"`
 	}
-	if !warning.Actionable { // the payment has since been refunded or disputed
+	if err := json.Unmarshal(object, &warning); err != nil {
+		return n, fmt.Errorf("read the fraud warning: %w", err)
+	}
+	if !warning.Actionable && !warning.IsOpenReview { // the payment has since been refunded or disputed
 		return n, nil
 	}
 	reported, _, err := p.identifyPayment(ctx, n, warning.PaymentIntent)
 	if err != nil || reported.TradeNo == "" {
 		return n, err
 	}
-	reported.Event, reported.DisputeID, reported.Reason = psp.EventFraudWarning, warning.ID, string(warning.FraudType)
+	reported.Event, reported.DisputeID = psp.EventFraudWarning, warning.ID
+	reported.Reason = cmp.Or(string(warning.FraudType), "radar_review")
 	return reported, nil
 }

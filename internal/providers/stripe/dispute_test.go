@@ -41,7 +41,7 @@ func TestDisputes(t *testing.T) {
 		"only asked, and let": {"charge.dispute.closed", "warning_closed", psp.EventWarningClosed, feared},
 		"prevented":           {"charge.dispute.closed", "prevented", psp.EventWarningClosed, feared},
 		"reinstated":          {"charge.dispute.funds_reinstated", "won", psp.EventDisputeWon, taken},
-		"evidence sent":       {"charge.dispute.updated", "under_review", psp.EventOther, psp.Notification{Key: taken.Key}},
+		"evidence sent":       {"charge.dispute.updated", "under_review", psp.EventDisputeOpened, taken},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

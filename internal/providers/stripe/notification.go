@@ -58,9 +58,9 @@ func (p *Provider) parseEvent(ctx context.Context, event sdk.Event) (psp.Notific
 	case sdk.EventTypeCheckoutSessionExpired, sdk.EventTypeCheckoutSessionAsyncPaymentFailed:
 		n, err = closedPage(n, event.Data.Raw)
 	case sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeClosed,
-		sdk.EventTypeChargeDisputeFundsReinstated:
+		sdk.EventTypeChargeDisputeFundsReinstated, sdk.EventTypeChargeDisputeUpdated:
 		n, err = p.parseDispute(ctx, n, event)
-	case sdk.EventTypeRadarEarlyFraudWarningCreated:
+	case sdk.EventTypeRadarEarlyFraudWarningCreated, sdk.EventTypeReviewOpened:
 		n, err = p.warningEvent(ctx, n, event.Data.Raw)
 	case sdk.EventTypeChargeSucceeded, sdk.EventTypeChargeUpdated:
 		n, err = identifyCharge(n, event.Data.Raw)

@@ -98,7 +98,7 @@ func TestCheckNamesEveryMissingEvent(t *testing.T) {
 	troubles := withLists(t, s).Check(t.Context())
 	require.Len(t, troubles, 1)
 	require.Contains(t, troubles[0].What, "checkout.session.expired, checkout.session.async_payment_failed, refund.created, "+
-		"charge.dispute.funds_withdrawn, radar.early_fraud_warning.created")
+		"charge.dispute.funds_withdrawn, radar.early_fraud_warning.created, review.opened")
 }
 
 func TestQueryWorksWithoutPermissionToReadCharges(t *testing.T) {

@@ -36,7 +36,7 @@ var returnEvents = []sdk.EventType{
 	sdk.EventTypeRefundCreated, sdk.EventTypeRefundUpdated, sdk.EventTypeRefundFailed, sdk.EventTypeChargeRefunded,
 	sdk.EventTypeChargeRefundUpdated, sdk.EventTypeChargeDisputeCreated, sdk.EventTypeChargeDisputeClosed,
 	sdk.EventTypeChargeDisputeFundsWithdrawn, sdk.EventTypeChargeDisputeFundsReinstated,
-	sdk.EventTypeRadarEarlyFraudWarningCreated,
+	sdk.EventTypeChargeDisputeUpdated, sdk.EventTypeRadarEarlyFraudWarningCreated, sdk.EventTypeReviewOpened,
 }
 
 // moneyEvents are the events that report a payment, a refund or a dispute.

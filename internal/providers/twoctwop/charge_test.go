@@ -330,7 +330,7 @@ func TestUnclearResultIsNeverReportedAsAPayment(t *testing.T) {
 // expiry, the page gets 2C2P's default expiry, and the buyer can still pay.
 func TestPageEndsWithTheOrder(t *testing.T) {
 	t.Parallel()
-	for zone, offset := range map[string]int{"": 8, "+07:00": 7} {
+	for zone, offset := range map[string]int{"+08:00": 8, "+07:00": 7} {
 		var asked []map[string]any
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			asked = append(asked, claimsOf(t, r.Body))

@@ -37,6 +37,7 @@ func TestConfigurationErrorsAndSecrets(t *testing.T) {
 		"base address is not one":          func(c *twoctwop.Config) { c.BaseURL = "payment/4.3" },
 		"maintenance address is not one":   func(c *twoctwop.Config) { c.MaintenanceURL = "action" },
 		"or a base address of 2C2P's own":  func(c *twoctwop.Config) { c.MaintenanceURL = "" },
+		"set PAYONCE_2C2P_TIME_ZONE":       func(c *twoctwop.Config) { c.TimeZone = "" },
 		"is not an offset such as +07:00":  func(c *twoctwop.Config) { c.TimeZone = "Asia/Bangkok" },
 		"maintenance address go together:": func(c *twoctwop.Config) { c.BaseURL = "" },
 	} {

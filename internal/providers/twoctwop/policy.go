@@ -13,6 +13,7 @@ const inFlightWindow = 10 * time.Minute
 // safe to resend, because 2C2P recognizes a repeated request by its idempotencyID.
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
+		AccountID:    p.merchantID,
 		RefundWindow: inFlightWindow, LostRefundWait: inFlightWindow,
 		ResendCharge: true, ResendRefund: true, ReferenceMethods: []string{"CC"},
 	}

@@ -24,7 +24,7 @@ import (
 
 func configOf(made *pspsim.Keys, address string) twoctwop.Config {
 	return twoctwop.Config{
-		MerchantID: made.TwoCTwoPMerchantID, SecretKey: made.TwoCTwoPSecretKey,
+		MerchantID: made.TwoCTwoPMerchantID, SecretKey: made.TwoCTwoPSecretKey, TimeZone: "+08:00",
 		PrivateKey: made.TwoCTwoPMerchantPrivateKey, PublicKey: made.TwoCTwoPPublicKey,
 		BaseURL: address + "/2c2p", MaintenanceURL: address + "/2c2p/PaymentAction/2.0/action",
 	}

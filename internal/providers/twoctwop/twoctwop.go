@@ -38,9 +38,6 @@ var maintenanceURLs = map[string]string{
 	sandboxBase:                 "https://demo2.2c2p.com/2C2PFrontend/PaymentAction/2.0/action",
 }
 
-// defaultZone is the UTC offset of Singapore, where 2C2P is based.
-const defaultZone = "+08:00"
-
 // Config is one merchant at 2C2P.
 type Config struct {
 	MerchantID string
@@ -55,7 +52,7 @@ type Config struct {
 	BaseURL        string
 	MaintenanceURL string
 	// TimeZone is the merchant's UTC offset, such as +07:00, in which 2C2P interprets a payment page's
-	// expiry. The default is Singapore's.
+	// expiry. It has no default, because 2C2P's timestamps do not show it.
 	TimeZone string
 	// NotifyURL is where 2C2P sends its webhooks.
 	NotifyURL string
@@ -120,9 +117,10 @@ func New(config Config) (*Provider, error) {
 	if err != nil {
 		return nil, err
 	}
-	inZone, err := time.Parse("-07:00", cmp.Or(config.TimeZone, defaultZone))
+	inZone, err := time.Parse("-07:00", config.TimeZone)
 	if err != nil {
-		return nil, fmt.Errorf("2c2p: the time zone %q is not an offset such as +07:00", config.TimeZone)
+		return nil, fmt.Errorf("2c2p: the time zone %q is not an offset such as +07:00: set %s to your account's",
+			config.TimeZone, psp.NameSetting(Name, "time_zone"))
 	}
 	_, offset := inZone.Zone()
 	return &Provider{

@@ -24,6 +24,7 @@ const (
 // second. QueriesPerSecond is lower, because it applies to each payonce server and they all share that limit.
 func (p *Provider) Policy() psp.Policy {
 	return psp.Policy{
+		AccountID:    p.config.MchID,
 		ChargeWindow: inFlightWindow, RefundWindow: inFlightWindow, ResendCharge: true, ResendRefund: true,
 		LostRefundWait: inFlightWindow, MaxRefunds: 50,
 		RefundGap: time.Minute, FailedRefundsPerSecond: 6, QueriesPerSecond: 50, Currencies: []string{currency},

@@ -64,7 +64,7 @@ BEGIN
             ('payment_not_found', '{}'),
             -- The buyer's bank took the money back, and the merchant may contest that.
             ('dispute', '{}'),
-            -- The bank suspects fraud, and a refund now can prevent a dispute.
+            -- The bank or the provider suspects fraud, and a refund now can prevent a dispute.
             ('fraud_warning', '{warning, offers_refund, ends_with_refund}'),
             -- The bank asks about a payment, and may dispute it if the merchant does not respond.
             ('bank_inquiry', '{warning, ends_with_refund}'),

@@ -23,6 +23,7 @@ DECLARE
     v_kind     text := p_event;
     v_evidence payments.evidence := p_evidence;
     v_detail   jsonb;
+    v_case_id  bigint;
     v_old      payments.movements;
     v_row      payments.movements;
 BEGIN
@@ -67,6 +68,17 @@ BEGIN
         v_evidence.result := CASE WHEN p_event = 'dispute_opened' THEN 'pending' WHEN p_event = 'dispute_lost' THEN 'succeeded' ELSE 'declined' END;
         v_row := payments.apply_transition(p_attempt => v_old, p_evidence => v_evidence);
         IF v_row.status = v_old.status THEN
+            -- An appeal brings a new deadline. Staff may have resolved the case when they met the first one.
+            IF v_row.status = 'pending' AND p_evidence.respond_by > v_now THEN
+                SELECT c.case_id INTO v_case_id
+                  FROM payments.cases AS c
+                 WHERE c.merchant = v_row.merchant AND c.order_id = v_row.order_id AND c.kind = 'dispute'
+                   AND c.event_key = p_evidence.dispute_id
+                   AND (c.detail ->> 'respond_by')::timestamptz IS DISTINCT FROM p_evidence.respond_by;
+                UPDATE payments.cases AS c
+                   SET detail = c.detail || v_detail, resolved_at = NULL, resolved_by = NULL, reason = NULL
+                 WHERE c.merchant = v_row.merchant AND c.case_id = v_case_id;
+            END IF;
             IF p_event <> 'dispute_lost' OR (p_evidence.reinstated > coalesce(v_old.reinstated, 0)) IS NOT TRUE THEN
                 RETURN;
             END IF;

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/providers/psp"
 )
 
 // dispute is the stored state of a chargeback on an order.
@@ -95,4 +97,47 @@ func TestDisputeEventsInAnyOrder(t *testing.T) {
 	require.Equal(t, http.StatusOK, h.notifyFor("2c2p", "order1", "disputed", 2, false)[0].Status)
 	require.Equal(t, dispute{told: []string{"dispute_won"}}, h.dispute("order1"), "an opening that comes late")
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.movements WHERE kind = 'dispute'"), fmt.Sprint(h.dispute("order1")))
+}
+
+func TestAnAppealMovesTheDeadline(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	paid := h.expect(http.StatusCreated, h.charge("k", stripeCharge("order1", "pm_card_visa")))
+	began := time.Now().Truncate(time.Second)
+	inDays := func(days int) time.Time { return began.Add(time.Duration(days) * 24 * time.Hour) }
+	report := func(event psp.Event, second, days int) {
+		h.toldByStripe(psp.Notification{
+			Event: event, Key: fmt.Sprint("webhook:stripe:evt_", second), TradeNo: fmt.Sprint(paid.field(t, "trade_no")),
+			DisputeID: "du_1", RespondBy: inDays(days), ReportedAt: began.Add(time.Duration(second) * time.Second),
+		})
+	}
+	readDeadline := func() int { return h.sum("SELECT coalesce(extract(epoch FROM payments.next_deadline()), 0)::bigint") }
+	report(psp.EventDisputeOpened, 1, 7)
+	report(psp.EventDisputeOpened, 3, 20)
+	report(psp.EventDisputeOpened, 2, 7)
+	require.EqualValues(t, inDays(20).Unix(), readDeadline(), "an older report changes nothing")
+
+	h.exec("UPDATE payments.cases SET resolved_at = now(), resolved_by = 'ann', reason = 'evidence sent'")
+	report(psp.EventDisputeOpened, 4, 20)
+	require.Zero(t, readDeadline(), "the same deadline leaves the case resolved")
+	report(psp.EventDisputeOpened, 5, 40)
+	require.EqualValues(t, inDays(40).Unix(), readDeadline())
+
+	report(psp.EventDisputeWon, 6, 40)
+	report(psp.EventDisputeWon, 7, 50)
+	require.Zero(t, readDeadline())
+	require.Equal(t, dispute{resolved: 1, told: []string{"dispute_opened", "dispute_won"}}, h.dispute("order1"))
+}
+
+func TestARadarReviewOpensACase(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	paid := h.expect(http.StatusCreated, h.charge("k", stripeCharge("order1", "pm_card_visa")))
+	for _, id := range []string{"evt_1", "evt_2"} {
+		h.stripeEvent(id, "review.opened", fmt.Sprintf(
+			`{"id":"prv_1","object":"review","open":true,"reason":"rule","payment_intent":%q}`, paid.field(t, "trade_no")))
+	}
+	require.Equal(t, 1, h.sum(`SELECT count(*) FROM payments.cases
+		WHERE kind = 'fraud_warning' AND order_id = 'order1'
+		  AND detail ->> 'reason' = 'radar_review' AND resolved_at IS NULL`))
 }

@@ -48,7 +48,7 @@ func TestNullInARequiredFieldIsRejected(t *testing.T) {
 			p.expect(p.post(path, "k", body), http.StatusBadRequest, "field", strings.Trim(name, `"`))
 		}
 	}
-	p.expect(p.put("/v1/stock/tea", `{"on_hand":null}`, nil), http.StatusBadRequest, "field", "on_hand")
+	p.expect(p.put("/v1/stock/tea", `{"on_hand":null}`, key("stock")), http.StatusBadRequest, "field", "on_hand")
 	p.expect(p.charge("k", way("wechat", "jsapi", "order1", `,"openid":null`)), http.StatusBadRequest, "field", "openid")
 }
 

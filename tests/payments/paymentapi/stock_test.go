@@ -1,6 +1,7 @@
 package paymentapi_test
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -22,7 +23,8 @@ func (h *harness) put(path, body string, header http.Header) answer {
 
 func (h *harness) putStock(sku string, onHand int) {
 	h.t.Helper()
-	h.expect(http.StatusOK, h.put("/v1/stock/"+url.PathEscape(sku), fmt.Sprintf(`{"on_hand":%d}`, onHand), nil))
+	body := fmt.Sprintf(`{"on_hand":%d}`, onHand)
+	h.expect(http.StatusOK, h.put("/v1/stock/"+url.PathEscape(sku), body, key(rand.Text())))
 }
 
 func TestOpenAPIExampleWithItemsIsPaid(t *testing.T) {
@@ -39,7 +41,7 @@ func TestOpenAPIExampleWithItemsIsPaid(t *testing.T) {
 	h.expect(http.StatusCreated, h.post("/v1/orders", "order", example(path("/v1/orders").Post)))
 	refused := h.expect(http.StatusConflict, h.charge("pay", example(path("/v1/charges").Post)))
 	require.Equal(t, `Unknown SKU "tea". Set its stock first: PUT /v1/stock/tea`, refused.field(t, "detail"))
-	h.expect(http.StatusOK, h.put("/v1/stock/tea", example(path("/v1/stock/{sku}").Put), nil))
+	h.expect(http.StatusOK, h.put("/v1/stock/tea", example(path("/v1/stock/{sku}").Put), key("stock")))
 	h.expect(http.StatusCreated, h.charge("pay", example(path("/v1/charges").Post)))
 	h.notifyOnce("order-1", "paid")
 	require.Equal(t, "paid", h.orderStatus("order-1"))
@@ -63,18 +65,20 @@ func TestStockChanges(t *testing.T) {
 	h.expect(http.StatusUnprocessableEntity, adjust("a", "4"))
 	require.True(t, h.put(path, `{"on_hand":1}`, key("set")).replayed())
 	h.expect(http.StatusCreated, h.charge("pay", chargeBody("o1", 1000)))
-	for _, refused := range []answer{adjust("b", "-3"), adjust("b", "9007199254740991"), h.put(path, `{"on_hand":1}`, nil)} {
+	for _, refused := range []answer{adjust("b", "-3"), adjust("b", "9007199254740991"), h.put(path, `{"on_hand":1}`, key("b"))} {
 		require.Equal(t, "stock_out_of_range", refused.field(t, "code"))
 		require.Contains(t, refused.body, `"reserved":2`)
 	}
-	require.Equal(t, 0.0, h.expect(http.StatusOK, h.put(path, `{"on_hand":2}`, nil)).field(t, "available"))
+	require.Equal(t, 0.0, h.expect(http.StatusOK, h.put(path, `{"on_hand":2}`, key("two"))).field(t, "available"))
 	h.putStock(sku, 4)
 	for _, body := range []string{`{}`, `{"on_hand":null}`, `{"on_hand":-1}`, `{"on_hand":1.5}`, `{"on_hand":5,"delta":1}`} {
-		h.expect(http.StatusBadRequest, h.put(path, body, nil))
+		h.expect(http.StatusBadRequest, h.put(path, body, key("invalid")))
 	}
+	require.Contains(t, h.expect(http.StatusBadRequest, h.put(path, `{"on_hand":9}`, nil)).body, "idempotency_key_missing")
 	h.expect(http.StatusBadRequest, h.get("/v1/stock/%ff"))
 	h.exec("UPDATE payments.api_keys SET may = 'charge' WHERE merchant = 'other'")
-	h.expect(http.StatusForbidden, h.put(path, `{"on_hand":9}`, http.Header{"Authorization": {"Bearer " + otherAPIKey}}))
+	h.expect(http.StatusForbidden, h.put(path, `{"on_hand":9}`,
+		http.Header{"Authorization": {"Bearer " + otherAPIKey}, "Idempotency-Key": {"other"}}))
 	h.putStock("b", 7)
 	h.putStock("a", 0)
 	require.Equal(t, []any{2.0, 0.0, 7.0}, h.column("stock", "available"))

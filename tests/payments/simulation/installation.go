@@ -72,7 +72,8 @@ func (w *world) install(name string, db *database, listed ...string) {
 	}
 	w.startServer(in)
 	for _, s := range in.shops {
-		require.Equal(w.t, http.StatusOK, w.call(s, http.MethodPut, "/v1/stock/"+s.sku(), "", map[string]any{"on_hand": w.stock}).code)
+		set := w.call(s, http.MethodPut, "/v1/stock/"+s.sku(), "stock-"+s.sku(), map[string]any{"on_hand": w.stock})
+		require.Equal(w.t, http.StatusOK, set.code)
 	}
 	w.installations = append(w.installations, in)
 }

@@ -1,0 +1,127 @@
+package cli
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/servertest"
+)
+
+const replacedAccount = "but its charges were made with"
+
+// serveOverTLS returns a base URL of the simulated Stripe that a live key may have.
+func (s *shop) serveOverTLS() string {
+	simulator := httptest.NewTLSServer(s.simulator.Handler())
+	s.t.Cleanup(simulator.Close)
+	return simulator.URL + "/stripe"
+}
+
+func TestAnAccountWithChargesCannotBeReplaced(t *testing.T) {
+	t.Parallel()
+	for variable, test := range map[string]struct{ other, charge string }{
+		"PAYONCE_ALIPAY_APP_ID":     {"9021000000000009", strings.Replace(qrCharge("order1"), "wechat", "alipay", 1)},
+		"PAYONCE_WECHAT_MCH_ID":     {"1900000009", qrCharge("order1")},
+		"PAYONCE_2C2P_MERCHANT_ID":  {"JT09", strings.Replace(qrCharge("order1"), "wechat", "2c2p", 1)},
+		"PAYONCE_STRIPE_SECRET_KEY": {"sk_live_other", cardCharge("order1")},
+	} {
+		t.Run(variable, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t, pspsim.BuyerWaits)
+			right, other, removed := s.providers, maps.Clone(s.providers), maps.Clone(s.providers)
+			other[variable], removed[variable] = test.other, ""
+			other["PAYONCE_STRIPE_BASE_URL"] = s.serveOverTLS()
+			serve := func(s *shop, providers map[string]string, prefix string) error {
+				s.providers = providers
+				stop, err := s.serveOnly("--number-prefix", prefix)
+				if err == nil {
+					err = stop()
+				}
+				return err
+			}
+			require.NoError(t, serve(s, other, "a"))
+			s.providers = right
+			stop := s.mustServe()
+			s.expect(http.StatusCreated, "/v1/charges", "1", test.charge)
+			require.NoError(t, stop())
+			require.ErrorContains(t, serve(s, other, "a"), replacedAccount)
+
+			require.NoError(t, serve(s, removed, "a"))
+			require.ErrorContains(t, serve(s, other, "a"), replacedAccount, "the provider was added again")
+
+			run(t, s.db.Conn(t), "UPDATE payments.installation SET policy = policy - 'account_ids'")
+			require.NoError(t, serve(s, right, "a"))
+			require.ErrorContains(t, serve(s, other, "a"), replacedAccount, "an upgraded database has learned it")
+
+			run(t, s.db.Conn(t), "SELECT payments.detach_copy()")
+			require.NoError(t, serve(s, other, "b"))
+		})
+	}
+}
+
+func TestAnAccountWithOnlyFailedChargesCanBeReplaced(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, pspsim.BuyerWaits)
+	right := maps.Clone(s.providers)
+	s.providers["PAYONCE_WECHAT_MCH_ID"] = "1900000009"
+	stop := s.mustServe("--number-prefix", "none")
+	s.post("/v1/charges", "1", qrCharge("order1"))
+	require.NoError(t, stop())
+	require.Equal(t, "failed", one(t, s.db.Conn(t), "SELECT status::text FROM payments.movements"))
+	s.providers = right
+	s.mustServe()
+}
+
+func TestCommandsRefuseAReplacedAccount(t *testing.T) {
+	s := newShop(t, pspsim.BuyerWaits)
+	s.mustServe("--number-prefix", "none")
+	s.showCode("wechat", "order1")
+	for name, value := range s.providers {
+		t.Setenv(name, value)
+	}
+	t.Setenv("PAYONCE_WECHAT_MCH_ID", "1900000009")
+	for _, line := range []string{"reconcile", "statement"} {
+		text, code := command(t, "", append(strings.Fields(line), "--database-url", s.db.URL)...)
+		require.Equal(t, exitFailed, code, text)
+		require.Contains(t, text, `the wechat account of the environment is "1900000009", `+replacedAccount)
+	}
+}
+
+func TestAReloadRefusesAReplacedAccount(t *testing.T) {
+	t.Parallel()
+	s, file := newShop(t, pspsim.BuyerAtOnce), filepath.Join(t.TempDir(), "merchants.yaml")
+	load := func(key, address string) merchants.Set {
+		require.NoError(t, os.WriteFile(file, fmt.Appendf(nil,
+			"merchants: {shop: {providers: {stripe: {secret_key: %s, webhook_secret: whsec_a, base_url: %q}}}}",
+			key, address), 0o600))
+		set, err := merchants.Source{Path: file, Env: lookupIn(nil)}.Load()
+		require.NoError(t, err)
+		return set
+	}
+	address := s.providers["PAYONCE_STRIPE_BASE_URL"]
+	live, test := load("sk_live_a", s.serveOverTLS()), load(s.providers["PAYONCE_STRIPE_SECRET_KEY"], address)
+	pool, err := server.OpenPool(t.Context(), s.db.AppURL, server.DefaultConfig())
+	require.NoError(t, err)
+	defer pool.Close()
+	served, err := server.New(t.Context(), pool, live, server.DefaultConfig(), slog.New(slog.DiscardHandler))
+	require.NoError(t, err)
+	defer served.Service.Halt()
+
+	require.NoError(t, served.Reload(t.Context(), test, live))
+	got := servertest.NewClient(served.API, "sk_test_shop").Post(t.Context(), "/v1/charges", "1", cardCharge("order1"))
+	require.Equal(t, http.StatusCreated, got.Status, got.Body)
+	require.ErrorContains(t, served.Reload(t.Context(), live, test),
+		`the stripe account of merchant "shop" is "live mode", `+replacedAccount+` "test mode"`)
+	require.NoError(t, served.Reload(t.Context(), load("sk_test_rotated", address), test))
+}
