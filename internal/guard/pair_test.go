@@ -93,25 +93,30 @@ func TestPairStoresHeadersAsStrings(t *testing.T) {
 	require.Equal(t, "{}", c.finish(c.start("k"), `201, '', '{"A": null}'`)["headers"])
 }
 
-func TestPairReturnsCookiesAsAStringAndStoresNone(t *testing.T) {
+func TestPairReturnsCookiesAndFramingAndStoresNeither(t *testing.T) {
 	t.Parallel()
 	c := newPairCaller(t)
 	const expiring = "a=1; Expires=Wed, 21 Oct 2099 07:28:00 GMT"
 	const other = `X-Set-Cookie: "Set-Cookie"`
-	for _, test := range []struct{ name, given, want string }{
-		{"Set-Cookie", `["` + expiring + `", "b=2"]`, expiring + ", b=2"},
+	for _, test := range []struct {
+		name, given string
+		want        any
+	}{
+		{"Set-Cookie", `["` + expiring + `", "b=2"]`, []any{expiring, "b=2"}},
 		{"set-cookie", `["a=1"]`, "a=1"},
 		{"SET-COOKIE", `"a=1"`, "a=1"},
+		{"Content-Length", "0", "0"},
+		{"transfer-encoding", `"chunked"`, "chunked"},
 	} {
 		for _, status := range []string{"201", "402"} {
 			key := test.name + status
 			given := fmt.Sprintf(`{"X-Set-Cookie": %q, %q: %s}`, other, test.name, test.given)
-			var sent, replayed map[string]string
+			var sent, replayed map[string]any
 			finished := c.finish(c.start(key), status+", '', '"+given+"'")
 			require.NoError(t, json.Unmarshal(fmt.Append(nil, finished["headers"]), &sent))
-			require.Equal(t, map[string]string{"X-Set-Cookie": other, test.name: test.want}, sent)
+			require.Equal(t, map[string]any{"X-Set-Cookie": other, test.name: test.want}, sent)
 			require.NoError(t, json.Unmarshal(fmt.Append(nil, c.start(key)["headers"]), &replayed))
-			require.Equal(t, map[string]string{"X-Set-Cookie": other, "Idempotency-Replayed": "true"}, replayed)
+			require.Equal(t, map[string]any{"X-Set-Cookie": other, "Idempotency-Replayed": "true"}, replayed)
 		}
 	}
 	const list = `SELECT guard.finish($1, 201, '', '[{"Set-Cookie": "a=1"}]')`

@@ -35,18 +35,20 @@ BEGIN
     headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
     v_headers := headers::jsonb;
     -- A package replays only strings, and many frameworks keep a header's value as a list or a number.
-    IF NOT jsonb_path_query_array(v_headers, 'strict $.*.type()', '{}', true) <@ '["string"]' THEN
+    IF jsonb_path_match(v_headers, 'strict $.*.type() != "string"', '{}', true) THEN
         SELECT coalesce(jsonb_object_agg(h.key, j.joined), '{}') INTO v_headers
           FROM jsonb_each(v_headers) AS h,
-               LATERAL (SELECT string_agg(e.value, ', ')
+               LATERAL (SELECT CASE WHEN count(e.value) > 1 AND lower(h.key COLLATE "C") = 'set-cookie' THEN h.value
+                                    ELSE to_jsonb(string_agg(e.value, ', ')) END
                           FROM jsonb_array_elements_text('[]' || h.value) AS e) AS j (joined)
          WHERE j.joined IS NOT NULL;
         headers := v_headers::text;
     END IF;
-    -- Cookies are returned but not stored, because a replay would hand out an old session.
-    IF lower(v_headers::text COLLATE "C") LIKE '{%"set-cookie"%' THEN
+    -- These are returned but not stored: a replay would hand out an old session, and its server frames the body anew.
+    IF lower(v_headers::text COLLATE "C") LIKE ANY (ARRAY[
+        '{%"set-cookie"%', '{%"content-length"%', '{%"transfer-encoding"%']) THEN
         v_headers := v_headers - ARRAY(SELECT h.name FROM jsonb_object_keys(v_headers) AS h (name)
-                                        WHERE lower(h.name COLLATE "C") = 'set-cookie');
+            WHERE lower(h.name COLLATE "C") IN ('set-cookie', 'content-length', 'transfer-encoding'));
     END IF;
     body := coalesce(p_body, '');
     IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
@@ -99,8 +101,8 @@ $function$;
 COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
 'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
 transaction that writes the work''s rows. p_headers is a JSON object. Its numbers become strings, its lists are joined
-with commas, and its nulls are left out. Set-Cookie is returned but never stored. A browser cannot read cookies that
-are joined, so set them on your response yourself.
+with commas, and its nulls are left out. Several cookies stay a list, because each needs a header of its own.
+Set-Cookie, Content-Length and Transfer-Encoding are returned but never stored.
 p_result is that of close_request, except that 307 and 308 are successes. By default, a success or a decline is stored,
 and a 5xx leaves the key in doubt.
 A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the

@@ -38,6 +38,15 @@ var intendedChanges = map[string]func(difference) bool{
 		return strings.HasPrefix(d.function, "start") && d.subject["sqlstate"] == "IK004" &&
 			(body == "Array" || strings.HasPrefix(body, "[object "))
 	},
+	"finish returns several cookies as a list": func(d difference) bool {
+		return d.function == "finish" && strings.Contains(d.subject["result.0.headers"], `"b=2"]`) &&
+			slices.Equal(d.fields, []string{"result.0.headers"})
+	},
+	"finish stores no Content-Length": func(d difference) bool {
+		field := d.fields[0]
+		return d.function == "finish" && len(d.fields) == 1 && strings.HasSuffix(field, ".response_headers") &&
+			d.subject[field] == strings.Replace(d.oracle[field], `, "Content-Length": "12"`, "", 1)
+	},
 	"finish stores 307 and 308": func(d difference) bool {
 		return d.function == "finish" && slices.Contains([]string{"307", "308"}, d.inputs["status"]) &&
 			slices.Contains([]string{"", null, "by_status"}, d.inputs["result"])
