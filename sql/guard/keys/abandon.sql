@@ -30,6 +30,6 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
-'Ends the lease now and leaves the key in doubt. The next identical request claims it with recovered = true.
+'Ends the lease now and leaves the key in doubt. The next identical request can claim it only with p_recovers => true.
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
