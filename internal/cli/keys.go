@@ -82,6 +82,7 @@ type manualAction struct {
 	settings
 	operation guard.Operation
 	yes       bool
+	recent    bool
 	attempt   string
 }
 
@@ -98,6 +99,7 @@ func (b *manualAction) keyFlags(cmd *cobra.Command) {
 	b.flags(cmd)
 	cmd.Flags().BoolVar(&b.operation.Force, "force", false, "take the key over even if its lease is active")
 	cmd.Flags().StringVar(&b.attempt, "attempt", "", "change nothing if another attempt has run since this one")
+	cmd.Flags().BoolVar(&b.recent, "recent", false, "release or decline even if an attempt may have run in the past hour")
 }
 
 // confirm prompts for confirmation, unless --yes was given.
@@ -120,7 +122,7 @@ func accountName() string {
 const manualExitCodes = `
 
 Exit code: 0 done, 1 failed, 2 nothing was changed: not confirmed, still held,
-completed already, retried since, or no such key.`
+completed already, retried since, too recent, or no such key.`
 
 func newKeysRelease() *cobra.Command {
 	var b manualAction
@@ -218,6 +220,12 @@ func (b *manualAction) run(cmd *cobra.Command, args []string, decision operator.
 		response, err := decision.Check(story.Work)
 		if err != nil {
 			return fmt.Errorf("nothing was changed: %w", err)
+		}
+		if outcome, key, err := desk.Preview(cmd.Context(), decision); err != nil {
+			return err
+		} else if outcome == operator.Recent && !b.recent {
+			return printRejection(cmd, operator.Ended{Outcome: outcome},
+				"a charge may still appear at the provider until "+at(key.QuietAt())+": check again then, or give --recent")
 		}
 		if !b.yes || getFormat(cmd) == formatText {
 			cmd.PrintErr(describeDecision(decision, response))

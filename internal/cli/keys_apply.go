@@ -19,7 +19,7 @@ import (
 type applying struct {
 	manualAction
 
-	preview, recent bool
+	preview bool
 }
 
 // applied is the outcome of a row whose decision was carried out.

@@ -41,9 +41,6 @@ func (b *manualAction) bindAttempt(cmd *cobra.Command, story operator.KeyTimelin
 	if warning := warnOfNote(key, cmd.Name()); warning != "" {
 		cmd.PrintErrln(warning)
 	}
-	if key.IsRecent() {
-		cmd.PrintErrf("A charge may still appear at the provider until %s.\n", at(key.QuietAt()))
-	}
 	if b.operation.Fence = key.Fence; b.attempt != "" {
 		b.operation.Fence, err = operator.ParseAttempt(b.attempt)
 	}

@@ -115,7 +115,7 @@ func TestKeysFindByReferenceAndAfterARelease(t *testing.T) {
 	require.Equal(t, "done:completed", g.find("find", derive(done, "100%"), "--step=100%"))
 	require.Contains(t, g.keys(0, "find", derive(done, "payout")), "This search tried: charge, refund.")
 
-	g.keys(0, "release", "17", "k", "--actor=Ann", "--reason=no charge", "--yes")
+	g.keys(0, "release", "17", "k", "--actor=Ann", "--reason=no charge", "--yes", "--recent")
 	for _, args := range [][]string{
 		{"find", "17"}, {"find", "A-1"}, {"find", reference}, {"find", downstream}, {"list", "--route=/checkout"},
 		{"list", "--state=released"},
@@ -139,12 +139,40 @@ func TestKeysFindByReferenceAndAfterARelease(t *testing.T) {
 	require.Equal(t, "kept:held old:released", g.find("find", "19"))
 }
 
+func TestTheLogKeepsNoQueryString(t *testing.T) {
+	t.Parallel()
+	g := installGuard(t)
+	for _, scope := range []string{"17", "proxy/shop/fixed/a"} {
+		for action, status := range map[string]int{"release": 0, "forget": 201} {
+			g.attempt(scope, action, "POST /checkout?token=secret", "", status)
+			g.letPass("2 hours")
+			search := "SELECT downstream_key FROM guard.operator_search('" + action + "', p_scope => '" + scope + "')"
+			downstream := one(t, g.conn, search)
+			g.keys(0, action, scope, action, "--reason=x", "--yes")
+			require.Regexp(t, "^"+action+":(released|forgotten)$", g.find("find", downstream))
+		}
+	}
+	const logged = `SELECT string_agg(DISTINCT concat(request_path, request_hash), ', ') FROM guard.operator_log`
+	require.Equal(t, "POST /checkout", one(t, g.conn, logged))
+
+	// An earlier version logged the query and the hash instead of the downstream key.
+	downstream := g.attempt("18", "old", "POST /checkout?a=1", "", 0)
+	run(t, g.conn, `INSERT INTO guard.operator_log
+		VALUES ('18', 'old', 1, 'release', 'Ann', 'why', false, now(), 'POST /checkout?a=1', sha256(''), now())`)
+	run(t, g.conn, `DELETE FROM guard.idempotency_keys WHERE scope = '18'`)
+	require.Equal(t, "old:released", g.find("find", downstream))
+	g.keys(exitRefused, "forget", "17", "--all", "--reason=asked", "--yes")
+	require.Equal(t, "0", one(t, g.conn, `SELECT count(downstream_key)::text FROM guard.operator_log WHERE scope = '17'`))
+}
+
 func TestAWrongReleaseIsExplained(t *testing.T) {
 	t.Parallel()
 	g := installGuard(t)
 	g.attempt("17", "k", "POST /checkout", "", 0)
-	require.Contains(t, g.keys(0, "release", "17", "k", "--actor=Li", "--reason=no charge", "--yes"),
-		"A charge may still appear at the provider")
+	require.Contains(t, g.keys(exitRefused, "release", "17", "k", "--reason=no charge", "--yes"), "give --recent")
+	require.Contains(t, g.keys(exitRefused, "resolve", "17", "k", "--status=402", "--reason=x", "--yes"), "give --recent")
+	require.Equal(t, "k:in_doubt", g.find("find", "17"))
+	g.keys(0, "release", "17", "k", "--actor=Li", "--reason=no charge", "--yes", "--recent")
 	const remedy = "Li released this key, so a retry runs again. That cannot be undone. If the provider does show"
 	require.Contains(t, g.keys(exitRefused, "resolve", "17", "k", "--status=402", "--reason=x", "--yes"), remedy)
 	require.Contains(t, g.keys(exitRefused, "resolve", "17", "x", "--status=402", "--reason=x", "--yes"), "no such key")
@@ -167,7 +195,7 @@ func TestKeysFindOtherSpellings(t *testing.T) {
 	g := installGuard(t)
 	g.attempt(`["acme","21"]`, "ann", "POST /checkout", `{"to":["Ann@Example.com"],"n":1,"name":"LI"}`, 0)
 	g.attempt("22", "bo", "POST /checkout", `{"to":"Bo@Example.com","name":"Li"}`, 0)
-	g.keys(0, "release", "22", "bo", "--reason=x", "--yes")
+	g.keys(0, "release", "22", "bo", "--reason=x", "--yes", "--recent")
 	g.attempt(fmt.Sprintf("proxy/shop/header/%x", sha256.Sum256([]byte("9:X-User-Id2:77"))), "k", "POST /", "", 0)
 	for text, want := range map[string]string{
 		"ann@example.com": "ann:in_doubt", " BO@EXAMPLE.COM": "bo:released", "x-user-id:77": "k:in_doubt", "ACME": "",
@@ -196,7 +224,7 @@ func TestTheNoteOfAReleasedKeyIsErased(t *testing.T) {
 	g := installGuard(t)
 	for _, scope := range []string{"asked", "forgotten", "aged"} {
 		g.attempt(scope, scope, "POST /checkout", `{"email":"mei@example.com"}`, 0)
-		g.keys(0, "release", scope, scope, "--reason=no charge", "--yes")
+		g.keys(0, "release", scope, scope, "--reason=no charge", "--yes", "--recent")
 	}
 	g.keys(0, "erase-note", "asked", "asked", "--reason=asked", "--yes")
 	g.keys(exitRefused, "erase-note", "asked", "asked", "--reason=asked", "--yes")

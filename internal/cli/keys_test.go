@@ -192,7 +192,7 @@ func TestKeysThatWereTakenMeanwhile(t *testing.T) {
 		{"release", "shop", "other"}, {"resolve", "shop", "other", "--status", "204"},
 	} {
 		run(t, conn, `UPDATE payments.movements SET fence = (SELECT fence FROM guard.idempotency_keys WHERE key = 'pay-1')`)
-		text, code := command(t, "", append(append([]string{"keys"}, args...), "--reason", "why", "--yes", "--force", "--database-url", db.URL)...)
+		text, code := command(t, "", append(append([]string{"keys"}, args...), "--reason", "why", "--yes", "--force", "--recent", "--database-url", db.URL)...)
 		require.Equal(t, exitFailed, code, text)
 		require.Contains(t, text, "nothing was recorded", args)
 	}
@@ -213,7 +213,10 @@ func TestKeysOfTheGuardAlone(t *testing.T) {
 	text, code := command(t, "", "keys", "release", "shop", "held", "--reason", "why", "--yes", "--database-url", db.URL)
 	require.Equal(t, exitRefused, code)
 	require.Contains(t, text, "a request holds this key")
-	text, code = command(t, "", "keys", "release", "shop", "free", "--reason", "why", "--force", "--yes", "--database-url", db.URL)
+	forced := []string{"keys", "release", "shop", "free", "--reason", "why", "--force", "--yes", "--database-url", db.URL}
+	_, code = command(t, "", forced...)
+	require.Equal(t, exitRefused, code, "a running attempt is a recent one")
+	text, code = command(t, "", append(forced, "--recent")...)
 	require.Zero(t, code, text)
 	require.Equal(t, "held, lost", one(t, conn, `SELECT pg_catalog.string_agg(key, ', ' ORDER BY key) FROM guard.idempotency_keys`))
 

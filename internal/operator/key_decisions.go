@@ -46,7 +46,7 @@ func (d *Desk) Preview(ctx context.Context, decision Decision) (guard.Outcome, *
 		return guard.Completed, key, nil
 	case key.Fence != decision.Fence:
 		return guard.StaleAttempt, key, nil
-	case key.State == "held":
+	case key.State == "held" && !decision.Force:
 		return guard.Held, key, nil
 	case key.CompletedAt == nil && forgets:
 		return Unfinished, key, nil

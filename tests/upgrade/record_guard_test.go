@@ -76,5 +76,5 @@ func (r *recorder) makeRepeatedKeys(inDoubt, stored string) {
 func (r *recorder) makeReleasedKey() {
 	r.openKey("released", `p_ttl_seconds => 3e8, p_note => '{"order": "released", "amount": 1000}'`)
 	runCommand(r.t, r.db, r.program,
-		"keys", "release", "app", "released", "--actor", "ann", "--reason", "no charge at the provider", "--yes")
+		"keys", "release", "app", "released", "--actor", "ann", "--reason", "no charge at the provider", "--yes", "--recent")
 }

@@ -141,7 +141,7 @@ func TestOnlyTheGuardDistributed(t *testing.T) {
 		require.NotContains(t, p.run("keys", "list", "--prefix", "res"), "released")
 		require.Contains(t, p.run("keys", "show", "app", "released"), "POST /")
 		require.Contains(t, p.run("orders", "find", "resolved"), "app")
-		p.run("keys", "release", "app", "released", "--reason", "test", "--yes")
+		p.run("keys", "release", "app", "released", "--reason", "test", "--yes", "--recent")
 		p.run("keys", "resolve", "app", "resolved", "--reason", "test", "--yes", "--status", "204")
 		p.query(0, "CALL guard.purge()")
 		require.Equal(t, "resolved", p.query(0, "UPDATE guard.idempotency_keys SET expires_at = now() RETURNING key"))
