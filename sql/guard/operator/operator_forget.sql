@@ -41,15 +41,17 @@ BEGIN
         RETURNING k.scope, k.key, k.fence, k.request_path, k.request_hash, k.created_at
     )
     INSERT INTO guard.operator_log AS l (
-        scope, key, fence, action, actor, reason, forced, at, request_path, request_hash, first_attempt_at)
+        scope, key, fence, action, actor, reason, forced, at, request_path, downstream_key, first_attempt_at)
     SELECT d.scope, d.key, d.fence + 1, 'forget', btrim(p_actor), btrim(p_reason), false, statement_timestamp(),
-           CASE WHEN p_key IS NOT NULL THEN d.request_path END, CASE WHEN p_key IS NOT NULL THEN d.request_hash END,
+           CASE WHEN p_key IS NOT NULL THEN split_part(d.request_path, chr(63), 1) END,
+           CASE WHEN p_key IS NOT NULL
+                THEN guard.sent_downstream_key(d.scope, d.key, d.request_path, d.request_hash) END,
            CASE WHEN p_key IS NOT NULL THEN d.created_at END
       FROM deleted AS d;
     GET DIAGNOSTICS forgotten = ROW_COUNT;
     -- Forgetting a whole scope is how a user's data is erased, so nothing of the user's requests may stay.
     IF p_whole_scope THEN
-        UPDATE guard.operator_log AS l SET request_path = NULL, request_hash = NULL, note = NULL
+        UPDATE guard.operator_log AS l SET request_path = NULL, request_hash = NULL, downstream_key = NULL, note = NULL
          WHERE l.scope = p_scope AND l.request_path IS NOT NULL;
     END IF;
 

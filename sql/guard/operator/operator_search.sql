@@ -44,19 +44,19 @@ DECLARE
     c_keys CONSTANT text := $$
         SELECT k.scope, k.key, NULL::text, k.request_path, k.request_hash, k.fence, k.response_status, k.created_at,
                greatest(k.lease_until, r.lease_until), k.completed_at, k.expires_at, k.note, k.verdict, k.deadline,
-               NULL::text, NULL::text
+               NULL::text, NULL::text, NULL::text
           FROM guard.idempotency_keys AS k
           LEFT JOIN guard.renewals AS r
             ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)$$;
     c_dropped CONSTANT text := $$
         SELECT d.scope, d.key, 'dropped'::text, d.request_path, d.request_hash, d.fence, NULL::int, d.first_attempt_at,
                d.dropped_at, NULL::timestamptz, d.dropped_at, NULL::jsonb, d.reason, NULL::timestamptz,
-               NULL::text, NULL::text
+               NULL::text, NULL::text, NULL::text
           FROM guard.dropped_doubts AS d$$;
     c_released CONSTANT text := $$
         SELECT l.scope, l.key, CASE WHEN l.action = 'release' THEN 'released' ELSE 'forgotten' END,
                coalesce(l.request_path, ''), l.request_hash, l.fence, NULL::int, coalesce(l.first_attempt_at, l.at),
-               l.at, NULL::timestamptz, l.at, l.note, NULL::text, NULL::timestamptz, l.actor, l.reason
+               l.at, NULL::timestamptz, l.at, l.note, NULL::text, NULL::timestamptz, l.actor, l.reason, l.downstream_key
           FROM guard.operator_log AS l
          WHERE l.action IN ('release', 'forget')$$;
     v_now   timestamptz := clock_timestamp();
@@ -89,7 +89,7 @@ BEGIN
                   FROM (SELECT *
                           FROM (%s) AS k (scope, key, state, request_path, request_hash, fence, response_status,
                                           created_at, lease_until, completed_at, expires_at, note, verdict, deadline,
-                                          actor, reason)
+                                          actor, reason, sent)
                          WHERE %s AND %s %s) AS k
                  ORDER BY k.created_at DESC LIMIT %s)$$,
                s.source, v_where, format(s.condition, v_now), CASE WHEN s.is_few THEN 'OFFSET 0' END,

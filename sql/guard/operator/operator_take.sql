@@ -21,6 +21,7 @@ AS $function$
 DECLARE
     v_row      guard.idempotency_keys;
     v_released guard.idempotency_keys;
+    v_sent     text;
     v_now      timestamptz;
 BEGIN
     IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
@@ -57,8 +58,9 @@ BEGIN
         RETURN;
     END IF;
 
-    IF p_action = 'release' THEN -- the log keeps what operator_search needs to find the deleted key
+    IF p_action = 'release' THEN -- the log keeps what operator_search needs to find the key, but no query string
         v_released := v_row;
+        v_sent := guard.sent_downstream_key(p_scope, p_key, v_row.request_path, v_row.request_hash);
     END IF;
     IF p_action = 'release' AND v_row.note IS NOT NULL THEN
         RAISE WARNING 'this key had a note, and will no longer be reconciled';
@@ -78,9 +80,9 @@ BEGIN
      WHERE k.scope = p_scope AND k.key = p_key
     RETURNING k.fence INTO fence;
     INSERT INTO guard.operator_log AS l (
-        scope, key, fence, action, actor, reason, forced, at, request_path, request_hash, first_attempt_at, note)
+        scope, key, fence, action, actor, reason, forced, at, request_path, downstream_key, first_attempt_at, note)
     VALUES (p_scope, p_key, fence, p_action, btrim(p_actor), btrim(p_reason), v_row.lease_until > v_now, v_now,
-            v_released.request_path, v_released.request_hash, v_released.created_at, v_released.note);
+            split_part(v_released.request_path, chr(63), 1), v_sent, v_released.created_at, v_released.note);
     outcome := 'taken';
 END;
 $function$;
