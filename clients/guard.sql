@@ -16,7 +16,7 @@
 -- Routines:   All run with the owner's rights (SECURITY DEFINER) and a fixed search_path,
 --             except the procedures start and purge. PUBLIC can call none.
 -- Roles:      payonce_app, which cannot log in. It is not created if you name your own.
--- Grants:     That role gets USAGE on the schema and its types, and EXECUTE on
+-- Grants:     That role gets USAGE on the schema (see below) and its types, and EXECUTE on
 --             abandon, cancel_request, check_installation, claim, close_request,
 --             close_requests, complete, complete_request, count_doubts, detect_loss,
 --             enter_request, extend, extend_request, finish, hold, hold_request, inspect,
@@ -44,9 +44,9 @@
 -- exists, everything is created as its owner. Another role with access can run the
 -- file once the owner has: it then changes nothing.
 --
--- The file grants access to the role payonce_app, which it creates if it may. That role
--- spans the cluster. To grant access to your service's role instead, first run
--- SET payonce.role = 'my_service'. Upgrades keep that choice.
+-- The file creates the role payonce_app if it may. That role spans the cluster, so it
+-- gets USAGE on the schema only if PUBLIC may not connect to this database. To grant
+-- your own role access instead, first SET payonce.role = 'my_service'. Upgrades keep it.
 --
 -- The file runs in one transaction and is safe to run again. It upgrades an older
 -- guard in place while requests continue, and keeps every key and grant. If a newer
@@ -186,6 +186,11 @@ DECLARE
     c_named  CONSTANT text := pg_catalog.current_setting('payonce.grantee');
     c_schema CONSTANT pg_catalog.oid := pg_catalog.to_regnamespace('guard');
 BEGIN
+    -- As in payonce migrate, that role gains no USAGE in a database to which everybody may connect.
+    PERFORM pg_catalog.set_config('payonce.shuts_out_app', (
+        c_named = '' AND pg_catalog.has_database_privilege('public', pg_catalog.current_database(), 'CONNECT')
+        AND pg_catalog.has_schema_privilege(pg_catalog.to_regrole('payonce_app'), c_schema, 'USAGE') IS NOT TRUE
+    )::text, true);
     IF c_named <> '' THEN
         IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolname = c_named) THEN
             RAISE EXCEPTION 'role % does not exist', c_named USING ERRCODE = 'undefined_object';
@@ -596,6 +601,19 @@ $do$;
 COMMENT ON TABLE guard.upgrades IS 'One row for each upgrade of the guard to version 18 or later.';
 COMMENT ON COLUMN guard.upgrades.from_version IS 'The version of the guard that was replaced.';
 COMMENT ON COLUMN guard.upgrades.upgraded_at IS 'When the install ended. Earlier versions stored all older keys.';
+
+-- This file runs again with every guard-only install, so it locks the table only if there is something to change.
+DO $do$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute AS a
+                    WHERE a.attrelid = 'guard.operator_log'::pg_catalog.regclass AND a.attname = 'downstream_key') THEN
+        EXECUTE 'ALTER TABLE guard.operator_log ADD COLUMN downstream_key text';
+    END IF;
+END;
+$do$;
+
+COMMENT ON COLUMN guard.operator_log.downstream_key IS
+    'That request''s downstream key, kept in place of its query and hash. If null, it is derived from request_hash.';
 SET LOCAL check_function_bodies = off;
 -- Locks: the key's row.
 CREATE OR REPLACE FUNCTION guard.finish(
@@ -634,18 +652,20 @@ BEGIN
     headers := CASE WHEN p_headers NOT IN ('', '[]', 'null') THEN p_headers ELSE '{}' END;
     v_headers := headers::jsonb;
     -- A package replays only strings, and many frameworks keep a header's value as a list or a number.
-    IF NOT jsonb_path_query_array(v_headers, 'strict $.*.type()', '{}', true) <@ '["string"]' THEN
+    IF jsonb_path_match(v_headers, 'strict $.*.type() != "string"', '{}', true) THEN
         SELECT coalesce(jsonb_object_agg(h.key, j.joined), '{}') INTO v_headers
           FROM jsonb_each(v_headers) AS h,
-               LATERAL (SELECT string_agg(e.value, ', ')
+               LATERAL (SELECT CASE WHEN count(e.value) > 1 AND lower(h.key COLLATE "C") = 'set-cookie' THEN h.value
+                                    ELSE to_jsonb(string_agg(e.value, ', ')) END
                           FROM jsonb_array_elements_text('[]' || h.value) AS e) AS j (joined)
          WHERE j.joined IS NOT NULL;
         headers := v_headers::text;
     END IF;
-    -- Cookies are returned but not stored, because a replay would hand out an old session.
-    IF lower(v_headers::text COLLATE "C") LIKE '{%"set-cookie"%' THEN
+    -- These are returned but not stored: a replay would hand out an old session, and its server frames the body anew.
+    IF lower(v_headers::text COLLATE "C") LIKE ANY (ARRAY[
+        '{%"set-cookie"%', '{%"content-length"%', '{%"transfer-encoding"%']) THEN
         v_headers := v_headers - ARRAY(SELECT h.name FROM jsonb_object_keys(v_headers) AS h (name)
-                                        WHERE lower(h.name COLLATE "C") = 'set-cookie');
+            WHERE lower(h.name COLLATE "C") IN ('set-cookie', 'content-length', 'transfer-encoding'));
     END IF;
     body := coalesce(p_body, '');
     IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
@@ -698,8 +718,8 @@ $function$;
 COMMENT ON FUNCTION guard.finish(text, int, text, text, text) IS
 'Ends a request that start claimed, and returns the status, headers and body to send after the commit. Call it in the
 transaction that writes the work''s rows. p_headers is a JSON object. Its numbers become strings, its lists are joined
-with commas, and its nulls are left out. Set-Cookie is returned but never stored. A browser cannot read cookies that
-are joined, so set them on your response yourself.
+with commas, and its nulls are left out. Several cookies stay a list, because each needs a header of its own.
+Set-Cookie, Content-Length and Transfer-Encoding are returned but never stored.
 p_result is that of close_request, except that 307 and 308 are successes. By default, a success or a decline is stored,
 and a 5xx leaves the key in doubt.
 A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
@@ -1346,7 +1366,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.abandon(text, text, bigint) IS
-'Ends the lease now and leaves the key in doubt. The next identical request claims it with recovered = true.
+'Ends the lease now and leaves the key in doubt. The next identical request can claim it only with p_recovers => true.
 Returns false, and changes nothing, if the fencing token is stale or the key is completed or deleted.
 Raises IK001, IK002 and IK007 for invalid arguments.';
 
@@ -2244,7 +2264,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN $$CASE WHEN starts_with(k.scope, 'proxy/')
+    RETURN $$CASE WHEN k.sent IS NOT NULL THEN k.sent WHEN starts_with(k.scope, 'proxy/')
         THEN guard.sent_downstream_key(k.scope, k.key, k.request_path, k.request_hash)
         ELSE overlay(overlay(left(encode(sha256(
             convert_to(ARRAY[k.scope, k.key, k.request_path]::text, 'UTF8') || k.request_hash), 'hex'), 32)
@@ -2253,7 +2273,7 @@ END;
 $function$;
 
 COMMENT ON FUNCTION guard.build_downstream_key() IS
-'Internal: an expression for sent_downstream_key of a key k.';
+'Internal: an expression for sent_downstream_key of a key k, unless k.sent already has it.';
 
 CREATE OR REPLACE FUNCTION guard.build_reference_search(p_text text, p_steps text[])
 RETURNS text
@@ -2615,15 +2635,17 @@ BEGIN
         RETURNING k.scope, k.key, k.fence, k.request_path, k.request_hash, k.created_at
     )
     INSERT INTO guard.operator_log AS l (
-        scope, key, fence, action, actor, reason, forced, at, request_path, request_hash, first_attempt_at)
+        scope, key, fence, action, actor, reason, forced, at, request_path, downstream_key, first_attempt_at)
     SELECT d.scope, d.key, d.fence + 1, 'forget', btrim(p_actor), btrim(p_reason), false, statement_timestamp(),
-           CASE WHEN p_key IS NOT NULL THEN d.request_path END, CASE WHEN p_key IS NOT NULL THEN d.request_hash END,
+           CASE WHEN p_key IS NOT NULL THEN split_part(d.request_path, chr(63), 1) END,
+           CASE WHEN p_key IS NOT NULL
+                THEN guard.sent_downstream_key(d.scope, d.key, d.request_path, d.request_hash) END,
            CASE WHEN p_key IS NOT NULL THEN d.created_at END
       FROM deleted AS d;
     GET DIAGNOSTICS forgotten = ROW_COUNT;
     -- Forgetting a whole scope is how a user's data is erased, so nothing of the user's requests may stay.
     IF p_whole_scope THEN
-        UPDATE guard.operator_log AS l SET request_path = NULL, request_hash = NULL, note = NULL
+        UPDATE guard.operator_log AS l SET request_path = NULL, request_hash = NULL, downstream_key = NULL, note = NULL
          WHERE l.scope = p_scope AND l.request_path IS NOT NULL;
     END IF;
 
@@ -2821,19 +2843,19 @@ DECLARE
     c_keys CONSTANT text := $$
         SELECT k.scope, k.key, NULL::text, k.request_path, k.request_hash, k.fence, k.response_status, k.created_at,
                greatest(k.lease_until, r.lease_until), k.completed_at, k.expires_at, k.note, k.verdict, k.deadline,
-               NULL::text, NULL::text
+               NULL::text, NULL::text, NULL::text
           FROM guard.idempotency_keys AS k
           LEFT JOIN guard.renewals AS r
             ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)$$;
     c_dropped CONSTANT text := $$
         SELECT d.scope, d.key, 'dropped'::text, d.request_path, d.request_hash, d.fence, NULL::int, d.first_attempt_at,
                d.dropped_at, NULL::timestamptz, d.dropped_at, NULL::jsonb, d.reason, NULL::timestamptz,
-               NULL::text, NULL::text
+               NULL::text, NULL::text, NULL::text
           FROM guard.dropped_doubts AS d$$;
     c_released CONSTANT text := $$
         SELECT l.scope, l.key, CASE WHEN l.action = 'release' THEN 'released' ELSE 'forgotten' END,
                coalesce(l.request_path, ''), l.request_hash, l.fence, NULL::int, coalesce(l.first_attempt_at, l.at),
-               l.at, NULL::timestamptz, l.at, l.note, NULL::text, NULL::timestamptz, l.actor, l.reason
+               l.at, NULL::timestamptz, l.at, l.note, NULL::text, NULL::timestamptz, l.actor, l.reason, l.downstream_key
           FROM guard.operator_log AS l
          WHERE l.action IN ('release', 'forget')$$;
     v_now   timestamptz := clock_timestamp();
@@ -2866,7 +2888,7 @@ BEGIN
                   FROM (SELECT *
                           FROM (%s) AS k (scope, key, state, request_path, request_hash, fence, response_status,
                                           created_at, lease_until, completed_at, expires_at, note, verdict, deadline,
-                                          actor, reason)
+                                          actor, reason, sent)
                          WHERE %s AND %s %s) AS k
                  ORDER BY k.created_at DESC LIMIT %s)$$,
                s.source, v_where, format(s.condition, v_now), CASE WHEN s.is_few THEN 'OFFSET 0' END,
@@ -2950,6 +2972,7 @@ AS $function$
 DECLARE
     v_row      guard.idempotency_keys;
     v_released guard.idempotency_keys;
+    v_sent     text;
     v_now      timestamptz;
 BEGIN
     IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
@@ -2986,8 +3009,9 @@ BEGIN
         RETURN;
     END IF;
 
-    IF p_action = 'release' THEN -- the log keeps what operator_search needs to find the deleted key
+    IF p_action = 'release' THEN -- the log keeps what operator_search needs to find the key, but no query string
         v_released := v_row;
+        v_sent := guard.sent_downstream_key(p_scope, p_key, v_row.request_path, v_row.request_hash);
     END IF;
     IF p_action = 'release' AND v_row.note IS NOT NULL THEN
         RAISE WARNING 'this key had a note, and will no longer be reconciled';
@@ -3007,9 +3031,9 @@ BEGIN
      WHERE k.scope = p_scope AND k.key = p_key
     RETURNING k.fence INTO fence;
     INSERT INTO guard.operator_log AS l (
-        scope, key, fence, action, actor, reason, forced, at, request_path, request_hash, first_attempt_at, note)
+        scope, key, fence, action, actor, reason, forced, at, request_path, downstream_key, first_attempt_at, note)
     VALUES (p_scope, p_key, fence, p_action, btrim(p_actor), btrim(p_reason), v_row.lease_until > v_now, v_now,
-            v_released.request_path, v_released.request_hash, v_released.created_at, v_released.note);
+            split_part(v_released.request_path, chr(63), 1), v_sent, v_released.created_at, v_released.note);
     outcome := 'taken';
 END;
 $function$;
@@ -6268,12 +6292,16 @@ SELECT had.version, pg_catalog.clock_timestamp()
 -- Gives the service's role its access. The role payonce_app is missing if the schema's owner may not create roles.
 DO $do$
 DECLARE
-    c_grantee CONSTANT text := pg_catalog.current_setting('payonce.grantee');
+    v_grantee text := pg_catalog.current_setting('payonce.grantee');
     v_grant   record;
 BEGIN
-    PERFORM guard.grant_access(r.rolname::text) FROM pg_catalog.pg_roles AS r WHERE r.rolname = c_grantee;
+    PERFORM guard.grant_access(r.rolname::text) FROM pg_catalog.pg_roles AS r WHERE r.rolname = v_grantee;
+    IF FOUND AND pg_catalog.current_setting('payonce.shuts_out_app', true) = 'true' THEN
+        REVOKE USAGE ON SCHEMA guard FROM payonce_app;
+        v_grantee := '';
+    END IF;
     -- Later installs read this comment. Unlike a grant, it is in every dump.
-    IF c_grantee <> 'payonce_app' THEN
+    IF v_grantee <> 'payonce_app' THEN
         COMMENT ON SCHEMA guard IS 'Idempotency keys, for named roles only. Start with \df+ guard.*';
     END IF;
     -- A role that already had a kind of access also gets the routines that this version adds to that kind.
@@ -6346,11 +6374,5 @@ $install$;
     PERFORM pg_catalog.set_config(s.key, s.value, true)
        FROM pg_catalog.jsonb_each_text(c_settings) AS s
       WHERE s.value <> pg_catalog.current_setting(s.key, true);
-    IF pg_catalog.current_setting('payonce.grantee') = 'payonce_app'
-        AND pg_catalog.to_regrole('payonce_app') IS NULL
-    THEN
-        RAISE NOTICE 'role payonce_app does not exist and could not be created, so only the owner can use the guard'
-            USING HINT = 'If your service has another role, run: SELECT guard.grant_access(''my_service'');';
-    END IF;
 END;
 $payonce$;

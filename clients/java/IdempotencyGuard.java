@@ -1321,6 +1321,7 @@ public class IdempotencyGuard implements Filter {
         static final String CONTRADICTED_MESSAGE = "the verdict Unpaid contradicts a stored success or an earlier verdict Paid; the look-up probably uses another identifier than the handler sent, and then misses every charge";
         static final String DISCARDED_MESSAGE = "a handler's rows were rolled back, because a verdict or another attempt finished its key first; the client gets the stored response";
         static final String JOB_UNPAID_MESSAGE = "the verdict Unpaid is now a job's result; the next run returns that result normally although nothing was sent, so the caller must check it, and use a new key to send again";
+        static final String NO_ACCESS_MESSAGE = "the guard's owner gives a role access with: SELECT {schema}.grant_access('ROLE')";
         static final String NO_SQL_MESSAGE = "the schema {schema} does not have the guard's SQL, and this package needs version {needed}; run the package's install command, or add a migration that runs its SQL";
         static final String NOT_POSTGRESQL_MESSAGE = "the guard needs PostgreSQL, but the database is {database}; in tests, turn on the stand-in of the package's testing module";
         static final String OLD_SQL_MESSAGE = "the schema {schema} has version {installed} of the guard's SQL, and this package needs version {needed}; run the package's install command, or add a new migration that runs its SQL";
@@ -2484,7 +2485,8 @@ public class IdempotencyGuard implements Filter {
                 installed = (Integer) row.columns().get("version");
             } catch (SQLException e) {
                 if (!isMissing(e)) {
-                    throw e;
+                    throw !DENIED.equals(e.getSQLState()) ? e : new SQLException(
+                        e.getMessage() + "; " + Contract.NO_ACCESS_MESSAGE.replace("{schema}", schema), DENIED, e);
                 }
                 message = Contract.NO_SQL_MESSAGE;
             }

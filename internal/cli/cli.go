@@ -202,8 +202,8 @@ func explainSQLError(cmd *cobra.Command, err error) error {
 	}
 	switch refused.Code {
 	case "42501": // insufficient_privilege
-		return fmt.Errorf("%w: connect as the owner of the schemas; serve and proxy may connect as a member of "+
-			"payonce_app, which `payonce migrate --role NAME` admits", err)
+		return fmt.Errorf("%w: connect as the owner of the schemas; the owner admits serve's role with "+
+			"`payonce migrate --role NAME`, and the proxy's with SELECT guard.grant_access('NAME')", err)
 	case "3F000": // invalid_schema_name
 		return fmt.Errorf("%w: payonce is not installed in this database: check its name, or run `payonce migrate`", err)
 	case "42P05", "26000": // duplicate_prepared_statement, invalid_sql_statement_name

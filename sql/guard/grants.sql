@@ -1,12 +1,16 @@
 -- Gives the service's role its access. The role payonce_app is missing if the schema's owner may not create roles.
 DO $do$
 DECLARE
-    c_grantee CONSTANT text := pg_catalog.current_setting('payonce.grantee');
+    v_grantee text := pg_catalog.current_setting('payonce.grantee');
     v_grant   record;
 BEGIN
-    PERFORM guard.grant_access(r.rolname::text) FROM pg_catalog.pg_roles AS r WHERE r.rolname = c_grantee;
+    PERFORM guard.grant_access(r.rolname::text) FROM pg_catalog.pg_roles AS r WHERE r.rolname = v_grantee;
+    IF FOUND AND pg_catalog.current_setting('payonce.shuts_out_app', true) = 'true' THEN
+        REVOKE USAGE ON SCHEMA guard FROM payonce_app;
+        v_grantee := '';
+    END IF;
     -- Later installs read this comment. Unlike a grant, it is in every dump.
-    IF c_grantee <> 'payonce_app' THEN
+    IF v_grantee <> 'payonce_app' THEN
         COMMENT ON SCHEMA guard IS 'Idempotency keys, for named roles only. Start with \df+ guard.*';
     END IF;
     -- A role that already had a kind of access also gets the routines that this version adds to that kind.

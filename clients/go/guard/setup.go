@@ -110,6 +110,8 @@ func (g *Guard) checkVersion(run func(statement) error) error {
 	switch err := run(statement{text: g.statements["version"], into: []any{&installed}}); {
 	case isMissingSQL(err):
 		message = "no_sql"
+	case hasState(err, insufficientPrivilege):
+		return fmt.Errorf("%w; %s", err, strings.ReplaceAll(contract.Messages["no_access"], "{schema}", g.schema))
 	case err != nil:
 		return fmt.Errorf("read the version of the guard's SQL: %w", err)
 	case installed >= contract.GuardVersion:

@@ -3,7 +3,7 @@
 /** @import { Source } from './connection' */
 /** @import { Database } from './database' */
 
-const { commitCall } = require('./connection')
+const { DENIED, commitCall } = require('./connection')
 const contract = require('./contract.json')
 const { SetupError, describeSetup } = require('./setup')
 
@@ -18,6 +18,7 @@ const isSqlMissing = (error) => MISSING.includes(error?.code)
  */
 async function checkVersion (database, source) {
   const { version: installed } = await commitCall(source, database.bind('version', []), database.claimTimeout).catch((error) => {
+    if (error.code === DENIED) error.message += `; ${describeSetup('no_access', { schema: database.schema }).message}`
     if (!isSqlMissing(error)) throw error
     return { version: 0 }
   })

@@ -32,6 +32,12 @@ test('only the named role gets access', async () => {
   }
 })
 
+test('a role without access is told the step', async (t) => {
+  const stranger = new Guard({ connectionString: url })
+  t.after(() => stranger.close())
+  await assert.rejects(stranger.check(), /permission denied.*SELECT guard.grant_access\('ROLE'\)$/)
+})
+
 test('check reports expired keys, and purge deletes all of them and no other', async (t) => {
   const count = captureLog(t)
   await admin.query(`SELECT ${schema}.once('queue', i::text) FROM generate_series(0, 1500) AS i;

@@ -51,6 +51,7 @@ _run_on_server(f"CREATE DATABASE {DATABASE}")
 atexit.register(_run_on_server, f"DROP DATABASE {DATABASE} WITH (FORCE)")
 admin = psycopg.connect(URL, autocommit=True)
 admin.execute(payonce.sql())
+admin.execute("GRANT USAGE ON SCHEMA guard TO payonce_app")
 admin.execute("CREATE TABLE IF NOT EXISTS writes (id serial PRIMARY KEY, key text)")
 
 

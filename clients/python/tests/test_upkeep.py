@@ -89,6 +89,14 @@ class UpkeepTest(AppTest):
         self.assertEqual((result.returncode, result.stdout), (0, "expired keys deleted: 0\n"))
         self.assertIn("could not look for keys", result.stderr)
 
+    def test_member_without_access_is_told_the_step(self) -> None:
+        with create_role() as role, create_database() as url:
+            self.assertEqual(run_command(url, "install").returncode, 0)
+            own = make_url(url).set(username=role, password=role).render_as_string(hide_password=False)
+            result = run_command(own, "check")
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("SELECT guard.grant_access('ROLE')", result.stderr)
+
     def test_own_role_and_open_grants(self) -> None:
         with create_role() as role, create_database() as url, psycopg.connect(url, autocommit=True) as owner:
             self.assertEqual(run_command(url, "install", "--role", role).returncode, 0)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/tests/upgrade"
 )
 
 func mayCall(t *testing.T, conn *pgx.Conn, role, function string) (may bool) {
@@ -27,6 +28,35 @@ func listErrors(t *testing.T, conn *pgx.Conn, role string) (codes []string) {
 	return codes
 }
 
+func TestAnOpenDatabaseAdmitsMembersOnlyByName(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Empty(t)
+	conn, member := db.Conn(t), db.AppConn(t)
+	install(t, db.URL, current(t))
+	first := dump(t, db)
+	install(t, db.URL, current(t))
+	require.Equal(t, first, dump(t, db))
+	_, err := member.Exec(t.Context(), "SELECT guard.inspect('s', 'k')")
+	require.ErrorContains(t, err, "permission denied for schema guard")
+
+	var remedy string
+	const check = "SELECT remedy FROM guard.check_installation($1) WHERE code = 'grants_missing'"
+	require.NoError(t, conn.QueryRow(t.Context(), check, member.Config().User).Scan(&remedy))
+	exec1(t, conn, strings.TrimPrefix(remedy, "Run as the owner: "))
+	install(t, db.URL, next(t, Version+1))
+	requireWorks(t, db)
+	require.False(t, mayCall(t, conn, "payonce_app", "claim"))
+}
+
+func TestAnOpenDatabaseKeepsTheAccessThatItHad(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Empty(t)
+	require.NoError(t, upgrade.Releases[len(upgrade.Releases)-1].Restore(t.Context(), db.Conn(t)))
+	exec1(t, db.Conn(t), "SELECT guard.grant_access('payonce_app')")
+	install(t, db.URL, current(t))
+	requireWorks(t, db)
+}
+
 func TestANamedRoleKeepsTheGuardToItself(t *testing.T) {
 	t.Parallel()
 	service := newOwner(t).name
@@ -39,7 +69,7 @@ func TestANamedRoleKeepsTheGuardToItself(t *testing.T) {
 		"by grants alone": current(t) + "DO $$BEGIN PERFORM guard.grant_access('" + service + "'); END$$;" +
 			"REVOKE USAGE ON SCHEMA guard FROM payonce_app",
 	} {
-		db := pgtest.Empty(t)
+		db := closed(t, pgtest.Empty(t))
 		conn := db.Conn(t)
 		install(t, db.URL, script)
 		exec1(t, conn, "DROP FUNCTION guard.once") // The next version then seems to add it.
@@ -52,7 +82,7 @@ func TestANamedRoleKeepsTheGuardToItself(t *testing.T) {
 func TestAnUpgradeKeepsNarrowGrants(t *testing.T) {
 	t.Parallel()
 	monitor := newOwner(t).name
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	conn := db.Conn(t)
 	install(t, db.URL, current(t))
 	exec1(t, conn, "GRANT USAGE ON SCHEMA guard TO "+monitor+"; GRANT EXECUTE ON FUNCTION guard.stats TO "+monitor)
@@ -71,7 +101,7 @@ func TestAnUpgradeKeepsNarrowGrants(t *testing.T) {
 func TestAnUpgradeKeepsARoleAbleToSettle(t *testing.T) {
 	t.Parallel()
 	webhook := newOwner(t).name
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	conn := db.Conn(t)
 	install(t, db.URL, current(t))
 	exec1(t, conn, "DROP FUNCTION guard.settle_doubt_with_remark; GRANT USAGE ON SCHEMA guard TO "+webhook+
@@ -84,7 +114,7 @@ func TestAnUpgradeKeepsARoleAbleToSettle(t *testing.T) {
 
 func TestInstallRepairsARestoreWithoutPrivileges(t *testing.T) {
 	t.Parallel()
-	original, restored := pgtest.Empty(t), pgtest.Empty(t)
+	original, restored := closed(t, pgtest.Empty(t)), closed(t, pgtest.Empty(t))
 	install(t, original.URL, current(t))
 	const restore = `pg_dump --no-acl "$0" | psql -Xq -v ON_ERROR_STOP=1 "$1"`
 	output, err := exec.CommandContext(t.Context(), "sh", "-c", restore, original.URL, restored.URL).CombinedOutput()

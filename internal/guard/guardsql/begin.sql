@@ -44,6 +44,11 @@ DECLARE
     c_named  CONSTANT text := pg_catalog.current_setting('payonce.grantee');
     c_schema CONSTANT pg_catalog.oid := pg_catalog.to_regnamespace('guard');
 BEGIN
+    -- As in payonce migrate, that role gains no USAGE in a database to which everybody may connect.
+    PERFORM pg_catalog.set_config('payonce.shuts_out_app', (
+        c_named = '' AND pg_catalog.has_database_privilege('public', pg_catalog.current_database(), 'CONNECT')
+        AND pg_catalog.has_schema_privilege(pg_catalog.to_regrole('payonce_app'), c_schema, 'USAGE') IS NOT TRUE
+    )::text, true);
     IF c_named <> '' THEN
         IF NOT EXISTS (SELECT FROM pg_catalog.pg_roles AS r WHERE r.rolname = c_named) THEN
             RAISE EXCEPTION 'role % does not exist', c_named USING ERRCODE = 'undefined_object';

@@ -63,11 +63,5 @@ $install$;
     PERFORM pg_catalog.set_config(s.key, s.value, true)
        FROM pg_catalog.jsonb_each_text(c_settings) AS s
       WHERE s.value <> pg_catalog.current_setting(s.key, true);
-    IF pg_catalog.current_setting('payonce.grantee') = 'payonce_app'
-        AND pg_catalog.to_regrole('payonce_app') IS NULL
-    THEN
-        RAISE NOTICE 'role payonce_app does not exist and could not be created, so only the owner can use the guard'
-            USING HINT = 'If your service has another role, run: SELECT guard.grant_access(''my_service'');';
-    END IF;
 END;
 $payonce$;

@@ -3,7 +3,6 @@
 package guardsql
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,7 +30,7 @@ func TestInstallWithFewRights(t *testing.T) {
 	for _, options := range []Options{{}, {NoTransaction: true}, {Role: "plain"}} {
 		output, err = psql(t, plain, printed(t, options))
 		require.NoError(t, err, output)
-		require.Equal(t, options.Role == "", strings.Contains(output, "role payonce_app does not exist"), output)
+		require.Empty(t, output)
 		output, err = psql(t, plain, `SELECT outcome FROM guard.enter_request('s', 'k', 'POST /', sha256(''));
 			SELECT guard.once('s', 'k'); DELETE FROM guard.idempotency_keys`)
 		require.NoError(t, err, output)

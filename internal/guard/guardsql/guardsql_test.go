@@ -67,7 +67,7 @@ func TestVersionIsMirrored(t *testing.T) {
 func TestInstallByARoleThatMayCreateASchema(t *testing.T) {
 	t.Parallel()
 	owner := newOwner(t)
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t), owner)
 	exec1(t, db.Conn(t), `DO $do$ BEGIN EXECUTE format('GRANT CREATE ON DATABASE %I TO `+owner.name+`', current_database()); END $do$`)
 
 	install(t, owner.in(db), current(t))
@@ -77,7 +77,7 @@ func TestInstallByARoleThatMayCreateASchema(t *testing.T) {
 func TestInstallByARoleThatWasGivenTheSchema(t *testing.T) {
 	t.Parallel()
 	owner := newOwner(t)
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t), owner)
 	exec1(t, db.Conn(t), "CREATE SCHEMA guard AUTHORIZATION "+owner.name)
 
 	install(t, owner.in(db), current(t))
@@ -88,7 +88,7 @@ func TestInstallByARoleThatWasGivenTheSchema(t *testing.T) {
 func TestInstallByASuperuserLeavesEverythingToTheOwner(t *testing.T) {
 	t.Parallel()
 	owner := newOwner(t)
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	conn := db.Conn(t)
 	exec1(t, conn, "CREATE SCHEMA guard AUTHORIZATION "+owner.name)
 
@@ -107,7 +107,7 @@ func TestInstallByASuperuserLeavesEverythingToTheOwner(t *testing.T) {
 
 func TestInstallTwiceChangesNothing(t *testing.T) {
 	t.Parallel()
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	install(t, db.URL, current(t))
 	requireWorks(t, db)
 	before := dump(t, db)
@@ -122,14 +122,14 @@ func TestInstallTwiceChangesNothing(t *testing.T) {
 
 func TestInstallIsWhatMigrationsMake(t *testing.T) {
 	t.Parallel()
-	installed := pgtest.Empty(t)
+	installed := closed(t, pgtest.Empty(t))
 	install(t, installed.URL, current(t))
 	require.Equal(t, dump(t, migrated(t)), dump(t, installed))
 }
 
 func TestMigrateOverAnInstall(t *testing.T) {
 	t.Parallel()
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	install(t, db.URL, current(t))
 	require.NoError(t, migrations.Apply(t.Context(), db.Conn(t)))
 	requireWorks(t, db)
@@ -138,7 +138,7 @@ func TestMigrateOverAnInstall(t *testing.T) {
 
 func TestInstallByManyAtOnce(t *testing.T) {
 	t.Parallel()
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	file := current(t)
 	migrator := db.Conn(t)
 
@@ -187,7 +187,7 @@ func TestInstallAndTrafficDoNotWaitForEachOther(t *testing.T) {
 func TestUpgradeInPlace(t *testing.T) {
 	t.Parallel()
 	newer, newest := next(t, sql.GuardVersion+1), next(t, sql.GuardVersion+2)
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	install(t, db.URL, current(t))
 	requireWorks(t, db)
 
@@ -209,7 +209,7 @@ func TestUpgradeInPlace(t *testing.T) {
 	require.Contains(t, output, fmt.Sprintf("guard version %d is installed", sql.GuardVersion+1))
 	require.Equal(t, before, dump(t, db))
 
-	fresh := pgtest.Empty(t)
+	fresh := closed(t, pgtest.Empty(t))
 	install(t, fresh.URL, newest)
 	install(t, db.URL, newest)
 	require.Equal(t, dump(t, fresh), dump(t, db), "in the end an upgrade makes what a fresh install makes")
@@ -249,7 +249,7 @@ DROP SCHEMA guard CASCADE;`)}
 
 func TestUninstall(t *testing.T) {
 	t.Parallel()
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	conn := db.Conn(t)
 	install(t, db.URL, current(t))
 
@@ -267,6 +267,18 @@ func TestUninstall(t *testing.T) {
 	require.Zero(t, rights, "nothing here keeps the role from being dropped")
 	install(t, db.URL, current(t))
 	requireWorks(t, db)
+}
+
+// closed lets only the members of payonce_app and the given roles connect, so that an install admits those members.
+func closed(t *testing.T, db *pgtest.DB, others ...role) *pgtest.DB {
+	t.Helper()
+	conn, roles := db.Conn(t), "payonce_app"
+	for _, other := range others {
+		roles += ", " + other.name
+	}
+	exec1(t, conn, fmt.Sprintf("REVOKE CONNECT ON DATABASE %[1]s FROM PUBLIC; GRANT CONNECT ON DATABASE %[1]s TO %s",
+		conn.Config().Database, roles))
+	return db
 }
 
 func current(t *testing.T) string {

@@ -16,7 +16,7 @@
 -- Routines:   All run with the owner's rights (SECURITY DEFINER) and a fixed search_path,
 --             except the procedures start and purge. PUBLIC can call none.
 -- Roles:      payonce_app, which cannot log in. It is not created if you name your own.
--- Grants:     That role gets USAGE on the schema and its types, and EXECUTE on
+-- Grants:     That role gets USAGE on the schema (see below) and its types, and EXECUTE on
 --             abandon, cancel_request, check_installation, claim, close_request,
 --             close_requests, complete, complete_request, count_doubts, detect_loss,
 --             enter_request, extend, extend_request, finish, hold, hold_request, inspect,
@@ -44,9 +44,9 @@
 -- exists, everything is created as its owner. Another role with access can run the
 -- file once the owner has: it then changes nothing.
 --
--- The file grants access to the role payonce_app, which it creates if it may. That role
--- spans the cluster. To grant access to your service's role instead, first run
--- SET payonce.role = 'my_service'. Upgrades keep that choice.
+-- The file creates the role payonce_app if it may. That role spans the cluster, so it
+-- gets USAGE on the schema only if PUBLIC may not connect to this database. To grant
+-- your own role access instead, first SET payonce.role = 'my_service'. Upgrades keep it.
 --
 -- The file runs in one transaction and is safe to run again. It upgrades an older
 -- guard in place while requests continue, and keeps every key and grant. If a newer

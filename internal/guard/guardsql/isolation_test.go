@@ -47,7 +47,7 @@ type isolation struct {
 
 func newIsolation(t *testing.T, create func(testing.TB) *pgtest.DB, pgDump string) isolation {
 	t.Helper()
-	i, db := isolation{create: create, pgDump: pgDump}, create(t)
+	i, db := isolation{create: create, pgDump: pgDump}, closed(t, create(t))
 	install(t, db.URL, current(t))
 	i.guard = i.dump(t, db, "--schema-only", "--schema=guard")
 	db = create(t)
@@ -66,7 +66,7 @@ func (i isolation) dump(t *testing.T, db *pgtest.DB, flags ...string) string {
 // check installs the guard over an earlier script, which may be empty, and then uninstalls it.
 func (i isolation) check(t *testing.T, earlier, placement string) {
 	t.Helper()
-	db, place := i.create(t), placements[placement]
+	db, place := closed(t, i.create(t)), placements[placement]
 	output, err := psql(t, db.URL, earlier+earlierMigration)
 	require.NoError(t, err, output)
 	install(t, db.URL, place(laterMigration, printed(t, Options{NoTransaction: true})))

@@ -23,7 +23,7 @@ func printed(t *testing.T, options Options) string {
 // install changes nothing. The guard can then be installed under another name.
 func TestFF52_SchemaOfSomebodyElse(t *testing.T) {
 	t.Parallel()
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	conn := db.Conn(t)
 	exec1(t, conn, `CREATE SCHEMA guard; CREATE TABLE guard.dogs (name text); GRANT USAGE ON SCHEMA guard TO PUBLIC;
 		CREATE FUNCTION guard.version() RETURNS int LANGUAGE sql AS 'SELECT 1 / 0'`)
@@ -46,7 +46,7 @@ func TestFF52_SchemaOfSomebodyElse(t *testing.T) {
 	exec1(t, conn, `SELECT payonce_guard.stats()`)
 	exec1(t, conn, `CALL payonce_guard.purge()`)
 
-	db = pgtest.Empty(t)
+	db = closed(t, pgtest.Empty(t))
 	conn = db.Conn(t)
 	exec1(t, conn, `CREATE SCHEMA payments; CREATE TABLE payments.invoices (id int)`)
 	require.ErrorContains(t, migrations.Apply(t.Context(), conn), "schema payments has objects, and none of payonce")
@@ -72,7 +72,7 @@ func TestInstallInsideAMigration(t *testing.T) {
 	t.Parallel()
 	file := printed(t, Options{NoTransaction: true})
 	require.NotRegexp(t, `(?m)^(BEGIN .*|COMMIT);$`, file)
-	db := pgtest.Empty(t)
+	db := closed(t, pgtest.Empty(t))
 	conn := db.Conn(t)
 	const settings = `SELECT concat_ws(', ', current_setting('role'), current_setting('client_min_messages'), current_setting('search_path'),
 		current_setting('standard_conforming_strings'), current_setting('check_function_bodies'), current_setting('lock_timeout'))`

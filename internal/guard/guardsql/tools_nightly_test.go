@@ -101,7 +101,7 @@ func TestMigrationToolsInstallAndUpgrade(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			installed, upgraded, folder := pgtest.Empty(t), pgtest.Empty(t), t.TempDir()
+			installed, upgraded, folder := closed(t, pgtest.Empty(t)), closed(t, pgtest.Empty(t)), t.TempDir()
 			apply(t, installed, t.TempDir(), 1, script)
 			require.Equal(t, want, dump(t, installed))
 

@@ -79,7 +79,9 @@ func TestServicesShareAGuardUntilItsDatabaseIsClosed(t *testing.T) {
 	const grantAccess = "SELECT guard.grant_access('$role')"
 	shop, shopURL := createRole(grantAccess)
 	_, billingURL := createRole(grantAccess)
-	_, blogURL := createRole("GRANT payonce_app TO $role")
+	blog, blogURL := createRole("GRANT payonce_app TO $role")
+	require.Equal(t, []string{"false"}, d.list(t, "SELECT has_schema_privilege($1, 'guard', 'USAGE')::text", blog))
+	d.exec(t, "SELECT guard.grant_access('payonce_app')") // as an earlier installation has it
 	require.Equal(t, "true", once(shopURL, "webhook:stripe"))
 	require.Equal(t, "false", once(billingURL, "webhook:stripe"))
 	require.Equal(t, "true", once(billingURL, "billing:webhook:stripe"))

@@ -147,6 +147,7 @@ func (s *target) install(t *testing.T, db *pgtest.DB) {
 	require.NoError(t, guardsql.Print(&script, guardsql.Options{Schema: s.schema}))
 	_, err = s.admin.Exec(t.Context(), script.String())
 	require.NoError(t, err)
+	s.exec(t, "GRANT USAGE ON SCHEMA "+s.schema+" TO payonce_app")
 	s.exec(t, readFile(t, "setup.sql"))
 }
 

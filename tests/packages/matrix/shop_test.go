@@ -119,7 +119,8 @@ func (s *shop) install(t *testing.T) {
 		_, err = s.admin.Exec(t.Context(), script)
 		require.NoError(t, err)
 	}
-	_, err = s.admin.Exec(t.Context(), "SELECT guard.grant_access('payonce_test_app', 'reconciler')")
+	_, err = s.admin.Exec(t.Context(),
+		"SELECT guard.grant_access('payonce_test_app', 'reconciler'), guard.grant_access('payonce_app')")
 	require.NoError(t, err)
 }
 

@@ -85,7 +85,7 @@ func TestDirectCall(t *testing.T) {
 
 func TestReset(t *testing.T) {
 	outer, schema := newFixture(t), newName()
-	must(outer.admin.ExecContext(t.Context(), must(guard.SQL(schema))))
+	outer.install(schema)
 	outer.useSchema(schema)
 	for _, name := range []string{"first test", "second test"} {
 		run(t, name, func(f *fixture) {

@@ -4,14 +4,12 @@ import (
 	"database/sql"
 	"strings"
 	"testing"
-
-	"github.com/payonce/payonce/clients/go/guard"
 )
 
 // addExpiredKeys installs a guard in a new schema, with keys that expired at distinct times.
 func (f *fixture) addExpiredKeys(count int) (schema string) {
 	schema = newName()
-	f.administer(must(guard.SQL(schema)))
+	f.install(schema)
 	f.administer(strings.ReplaceAll(`ALTER TABLE guard.idempotency_keys SET (autovacuum_enabled = off);
 		SELECT guard.once('old', '0', '30 days');
 		UPDATE guard.idempotency_keys SET `+listShifts("'90 days'"), "guard.", schema+"."))

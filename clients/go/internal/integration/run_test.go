@@ -243,7 +243,7 @@ func TestStandInRunsEveryJob(t *testing.T) {
 
 func TestResetFreesAJob(t *testing.T) {
 	f, schema := newFixture(t), newName()
-	f.administer(must(guard.SQL(schema)))
+	f.install(schema)
 	f.useSchema(schema)
 	for range 2 {
 		expectJob(f, "1 false", give(1))

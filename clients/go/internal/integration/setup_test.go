@@ -13,6 +13,12 @@ import (
 	"github.com/payonce/payonce/clients/go/guard"
 )
 
+// install creates a guard in another schema, and lets the application's role use it.
+func (f *fixture) install(schema string) {
+	f.administer(must(guard.SQL(schema)))
+	f.administer("GRANT USAGE ON SCHEMA " + schema + " TO " + appRole)
+}
+
 // useSchema gives the fixture a guard for another schema, and uses the schema's name as the connections' application
 // name.
 func (f *fixture) useSchema(schema string) {
@@ -109,6 +115,15 @@ func TestClaimTimeout(t *testing.T) {
 	}
 }
 
+func TestMissingAccessIsNamed(t *testing.T) {
+	f, schema := newFixture(t), newName()
+	f.administer(must(guard.SQL(schema)))
+	f.useSchema(schema)
+	f.expectError(f.guard.Check(t.Context()), "SELECT "+schema+".grant_access('ROLE')")
+	f.administer("SELECT " + schema + ".grant_access('" + appRole + "')")
+	f.check(f.guard.Check(t.Context()))
+}
+
 func TestInstallationForANamedRole(t *testing.T) {
 	f, schema := newFixture(t), newName()
 	for _, role := range []string{"", "a'b", "a$payonce$", "a\n", strings.Repeat("a", 64)} {
@@ -130,7 +145,7 @@ func TestInstallationForANamedRole(t *testing.T) {
 
 func TestPurgeDeletesOnlyExpiredKeys(t *testing.T) {
 	f, schema := newFixture(t), newName()
-	f.administer(must(guard.SQL(schema)))
+	f.install(schema)
 	f.useSchema(schema)
 	f.administer("SELECT " + schema + ".once('old', n::text, '30 days') FROM generate_series(1, 1500) AS n")
 	f.administer("UPDATE "+schema+".idempotency_keys SET "+listShifts("$1"), 90*24*time.Hour)
@@ -142,7 +157,7 @@ func TestPurgeDeletesOnlyExpiredKeys(t *testing.T) {
 
 func TestCheckAndPurgeReportOverdueNotes(t *testing.T) {
 	f, schema := newFixture(t), newName()
-	f.administer(must(guard.SQL(schema)))
+	f.install(schema)
 	f.useSchema(schema)
 	f.administer("SELECT " + schema + ".open_request_with_note('s', 'k', 'RUN', sha256(''), p_note => '{}')")
 	log := f.captureLog()

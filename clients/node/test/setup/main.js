@@ -38,6 +38,7 @@ async function withDatabase (server, modules, use) {
   await execute(server, `CREATE DATABASE ${name}`)
   try {
     await execute(url, require('../../lib/guard-sql.json').join('\n'))
+    await execute(url, 'GRANT USAGE ON SCHEMA guard TO payonce_app')
     await execute(url, readFileSync(join(__dirname, 'tables.sql'), 'utf8'))
     await use(url)
   } finally {

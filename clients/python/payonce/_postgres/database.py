@@ -192,6 +192,8 @@ class Database:
         except asyncio.TimeoutError:
             raise TimeoutError(f"the database did not respond within {self.claim_timeout:g} s") from None
         except Exception as error:
+            if get_sqlstate(error) == NO_PRIVILEGE:
+                raise SetupError(f"{error}; {CONTRACT['messages']['no_access'].format(schema=self._schema)}") from error
             if not is_sql_missing(error):
                 raise
         if installed < needed:

@@ -79,6 +79,7 @@ record Database(String name) {
 
     Database installGuard() {
         jdbc().execute(GuardSql.readScript("guard"));
+        jdbc().execute("GRANT USAGE ON SCHEMA guard TO payonce_app");
         jdbc().execute(ORDERS);
         return this;
     }

@@ -67,6 +67,16 @@ class InstallTest {
     }
 
     @Test
+    void tellsAMemberWithoutAccessTheStep() throws SQLException {
+        try (Connection db = Database.createEmpty().source().getConnection()) {
+            GuardSql.install(db, "guard");
+            db.createStatement().execute("SET ROLE payonce_app");
+            assertThatThrownBy(() -> GuardSql.checkVersion(new SingleConnectionDataSource(db, true), "guard"))
+                .hasMessageContaining("SELECT guard.grant_access('ROLE')");
+        }
+    }
+
+    @Test
     void grantsAccessOnlyToANamedRole() {
         Database database = Database.createEmpty();
         String role = database.name() + "_service";

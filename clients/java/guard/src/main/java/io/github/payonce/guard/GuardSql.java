@@ -153,7 +153,8 @@ public final class GuardSql {
             installed = (Integer) row.columns().get("version");
         } catch (SQLException e) {
             if (!isMissing(e)) {
-                throw e;
+                throw !DENIED.equals(e.getSQLState()) ? e : new SQLException(
+                    e.getMessage() + "; " + Contract.NO_ACCESS_MESSAGE.replace("{schema}", schema), DENIED, e);
             }
             message = Contract.NO_SQL_MESSAGE;
         }
