@@ -2610,6 +2610,9 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 SET plan_cache_mode = force_custom_plan
 AS $function$
+DECLARE
+    v_row  guard.idempotency_keys;
+    v_sent text;
 BEGIN
     IF current_setting('synchronous_commit') = 'off' THEN -- see claim_key
         SET LOCAL synchronous_commit = on;
@@ -2627,20 +2630,20 @@ BEGIN
     THEN
         RAISE WARNING 'a forgotten key had a note, and will no longer be reconciled';
     END IF;
+    SELECT * INTO v_row FROM guard.idempotency_keys AS k WHERE k.scope = p_scope AND k.key = p_key;
+    v_sent := guard.sent_downstream_key(p_scope, p_key, v_row.request_path, v_row.request_hash);
     -- Log each deletion under the key's fencing token plus one. The token itself is already in operator_log if an
     -- operator resolved the key earlier.
     WITH deleted AS (
         DELETE FROM guard.idempotency_keys AS k
-         WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key) AND k.completed_at IS NOT NULL
-        RETURNING k.scope, k.key, k.fence, k.request_path, k.request_hash, k.created_at
+         WHERE k.scope = p_scope AND (p_key IS NULL OR k.key = p_key AND k.fence = v_row.fence)
+           AND k.completed_at IS NOT NULL
+        RETURNING k.scope, k.key, k.fence
     )
     INSERT INTO guard.operator_log AS l (
         scope, key, fence, action, actor, reason, forced, at, request_path, downstream_key, first_attempt_at)
     SELECT d.scope, d.key, d.fence + 1, 'forget', btrim(p_actor), btrim(p_reason), false, statement_timestamp(),
-           CASE WHEN p_key IS NOT NULL THEN split_part(d.request_path, chr(63), 1) END,
-           CASE WHEN p_key IS NOT NULL
-                THEN guard.sent_downstream_key(d.scope, d.key, d.request_path, d.request_hash) END,
-           CASE WHEN p_key IS NOT NULL THEN d.created_at END
+           split_part(v_row.request_path, chr(63), 1), v_sent, v_row.created_at
       FROM deleted AS d;
     GET DIAGNOSTICS forgotten = ROW_COUNT;
     -- Forgetting a whole scope is how a user's data is erased, so nothing of the user's requests may stay.
