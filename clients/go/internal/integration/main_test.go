@@ -55,6 +55,7 @@ func useDatabase(server string, runTests func()) (err error) {
 	// orders has no unique key, so that only the guard prevents duplicates.
 	err = runSQL(adminURL, must(guard.SQL("guard")), fmt.Sprintf(`
 		CREATE ROLE %[1]s LOGIN PASSWORD '%[1]s' IN ROLE payonce_app;
+		GRANT USAGE ON SCHEMA guard TO payonce_app;
 		SELECT guard.grant_access('%[1]s', 'reconciler');
 		CREATE TABLE orders (order_id text, isolation text DEFAULT current_setting('transaction_isolation'));
 		GRANT SELECT, INSERT, UPDATE ON orders TO %[1]s`, appRole))
