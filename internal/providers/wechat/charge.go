@@ -437,10 +437,7 @@ func (p *Provider) closeOrder(ctx context.Context, trade psp.Trade) psp.ChargeRe
 
 // parseTime returns the zero time if WeChat Pay sent none.
 func parseTime(text string) time.Time {
-	at, err := time.Parse(time.RFC3339, text)
-	if err != nil {
-		return time.Time{}
-	}
+	at, _ := time.Parse(time.RFC3339, text)
 	return at.UTC()
 }
 
