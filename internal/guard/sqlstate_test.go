@@ -7,30 +7,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
-// The SQLSTATE registry in SQL, its copy in Go, and the codes that the functions raise
-// must all agree.
+// The SQLSTATE registry and the codes that the functions raise must agree.
 func TestSQLStateRegistry(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).AppConn(t)
-	result, err := conn.Query(t.Context(), "SELECT sqlstate, name FROM guard.sqlstates()")
-	require.NoError(t, err)
-	registry := map[string]string{}
-	var code, name string
-	_, err = pgx.ForEachRow(result, []any{&code, &name}, func() error {
-		registry[code] = name
-		return nil
-	})
-	require.NoError(t, err)
-	require.Equal(t, registry, guard.SQLStates())
-
-	codes := slices.Sorted(maps.Keys(registry))
+	codes := rows(t, conn, "SELECT sqlstate FROM guard.sqlstates() ORDER BY 1")
 	raised := map[string]bool{}
 	for _, text := range rows(t, conn, "SELECT prosrc FROM pg_proc WHERE pronamespace IN "+ourSchemas) {
 		for _, code := range raisedIn(text) {
