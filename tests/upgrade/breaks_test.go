@@ -8,5 +8,6 @@ var intendedBreaks = []string{
 	`^call \d+ .* FROM guard\.claim\('s', 'doubt', .*: claimed recovered$`, // It now needs p_recovers.
 	`^(flag|default) payonce (serve|proxy) --data-dir `,
 	`^http /metrics `,
+	`^http /v1/stock/\{sku\} put parameter header Idempotency-Key `,   // It is now required.
 	`^http /v1/.* 422 application/problem\+json retry const new_key$`, // It now says never.
 }
