@@ -41,7 +41,8 @@ func findVersions(ctx context.Context, s *suite.Suite) ([]*packageVersion, error
 	if err != nil {
 		return nil, err
 	}
-	const extract = `[ -e "$1/clients" ] || { mkdir "$1" && git archive --output "$1/tar" "$0" clients && tar -xf "$1/tar" -C "$1"; }`
+	const extract = `[ -e "$1/clients" ] ||
+		{ mkdir "$1" && git archive --output "$1/tar" "$0" clients bench/apps/gorm && tar -xf "$1/tar" -C "$1"; }`
 	released := filepath.Join(s.Postgres.Dir(), "release")
 	if _, err := process.Run(ctx, root, "sh", "-c", extract, comparedRelease.Commit, released); err != nil {
 		return nil, fmt.Errorf("extract the released packages (a shallow clone lacks their commit): %w", err)

@@ -28,7 +28,7 @@ django)
     print_python_command -c "import django_app, os, waitress; waitress.serve(django_app.app, host='127.0.0.1', port=os.environ['PORT'])"
     ;;
 gorm)
-    cd "$apps/gorm"
+    cd "$clients/../bench/apps/gorm" # Each version of the package gets the app that was written for it.
     cp go.mod go.sum "$dir"
     go mod edit -replace "github.com/payonce/payonce/clients/go=$clients/go" "$dir/go.mod"
     go build -modfile "$dir/go.mod" -buildvcs=false -ldflags='-s -w' -o "$dir/app" .
