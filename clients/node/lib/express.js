@@ -51,29 +51,47 @@ function readRedirect (res, args) {
 }
 
 /**
- * Notes the handler's own status at each wrapper that gets the response before the guard does. Middleware after the
- * guard has yet to install its wrappers, so a setter waits for them.
- * @type {(res: Response, progress: Progress) => void}
+ * Returns a wrapper that notes the handler's own status, before middleware's wrapper gets the response.
+ * @type {(res: any, name: string, wrapper: Function | undefined) => Function | undefined}
  */
-function watchStatus (res, progress) {
-  for (const name of /** @type {const} */ (['json', 'send', 'redirect', 'end'])) {
-    /** @type {(wrapper: Function | undefined) => Function | undefined} */
-    const watch = (wrapper) => wrapper && ((/** @type {unknown[]} */ ...args) => {
-      if (!progress.failed && progress.status === undefined) {
-        const current = { status: res.statusCode, location: res.getHeader('location') }
-        Object.assign(progress, name === 'redirect' ? readRedirect(res, args) : current)
-      }
-      return wrapper.apply(res, args)
-    })
-    /** @type {Function | undefined} */
-    let own = Object.hasOwn(res, name) ? res[name] : undefined
-    if (name !== 'end' && isWrapped(res, name)) own = watch(own) // res.end is now the guard's
-    Object.defineProperty(res, name, {
-      configurable: true,
-      get: () => own ?? Object.getPrototypeOf(res)[name],
-      set: (wrapper) => { own = watch(wrapper) }
-    })
+const watchWrapper = (res, name, wrapper) => wrapper && ((/** @type {unknown[]} */ ...args) => {
+  const progress = res[PROGRESS]
+  if (!progress.failed && progress.status === undefined) {
+    const current = { status: res.statusCode, location: res.getHeader('location') }
+    Object.assign(progress, name === 'redirect' ? readRedirect(res, args) : current)
   }
+  return wrapper.apply(res, args)
+})
+
+const SENDERS = /** @type {const} */ (['json', 'send', 'redirect', 'end'])
+const WRAPPERS = Symbol('payonce.wrappers')
+
+// All responses share these accessors. V8 would keep a closure's request alive until its next full garbage collection.
+/** @type {Record<string, PropertyDescriptor & ThisType<any>>} */
+const ACCESSORS = {}
+for (const name of SENDERS) {
+  ACCESSORS[name] = {
+    configurable: true,
+    get () { return this[WRAPPERS][name] ?? Object.getPrototypeOf(this)[name] },
+    set (wrapper) { this[WRAPPERS][name] = watchWrapper(this, name, wrapper) }
+  }
+}
+
+/**
+ * Watches each wrapper that gets the response before the guard does. Middleware after the guard has yet to install its
+ * wrappers, so a setter waits for them.
+ * @param {any} res
+ */
+function watchStatus (res) {
+  /** @type {Record<string, Function | undefined>} */
+  const wrappers = {}
+  for (const name of SENDERS) {
+    if (!Object.hasOwn(res, name)) continue
+    // res.end is now the guard's.
+    wrappers[name] = name !== 'end' && isWrapped(res, name) ? watchWrapper(res, name, res[name]) : res[name]
+  }
+  res[WRAPPERS] = wrappers
+  Object.defineProperties(res, ACCESSORS)
 }
 
 /** @type {(route: Route) => Middleware} */
@@ -83,7 +101,7 @@ const createMiddleware = (route) => (request, response, next) => {
   const watch = (progress) => {
     Reflect.set(res, PROGRESS, progress)
     watchRoutes(req, progress)
-    watchStatus(res, progress)
+    watchStatus(res)
   }
   return route.handle(req, res, { run: next, watch }).catch(next)
 }
