@@ -26,7 +26,9 @@ func TestGeneratedCases(t *testing.T) {
 	rules, err := os.ReadFile("testdata/cases.md.in")
 	require.NoError(t, err)
 	kinds := generated.Table([]string{"kind", "what happened", "what to do"}, rows)
-	generated.Page(t, "cases", "Kinds of cases", "The *portal* is the provider's merchant portal.", kinds, string(rules))
+	const lead = "The *portal* is the provider's merchant portal. These are each kind's general texts. " +
+		"A case's own text and [action](#actions) take precedence."
+	generated.Page(t, "cases", "Kinds of cases", lead, kinds, string(rules))
 }
 
 func TestGeneratedRunbook(t *testing.T) {
