@@ -34,3 +34,18 @@ func TestProxyKeepsANewerGuardThatStandsAlone(t *testing.T) {
 		require.Equal(t, guardsql.Version+newer, version)
 	}
 }
+
+func TestProxyNeedsOnlyTheGuardsRightsBesideThePaymentAPI(t *testing.T) {
+	t.Parallel()
+	db := pgtest.Unused(t)
+	conn := db.Conn(t)
+	pgtest.RunScript(t, conn, `
+		REVOKE USAGE ON SCHEMA payments FROM payonce_app;
+		REVOKE SELECT ON public.payonce_schema_version FROM payonce_app`)
+	var s proxySettings
+	require.NoError(t, s.checkGuard(t.Context(), db.AppURL, newLog()))
+
+	pgtest.RunScript(t, conn, fmt.Sprintf(
+		"CREATE OR REPLACE FUNCTION guard.version() RETURNS int LANGUAGE sql AS 'SELECT %d'", guardsql.Version-1))
+	require.ErrorContains(t, s.checkGuard(t.Context(), db.AppURL, newLog()), "the guard is missing or too old")
+}

@@ -145,25 +145,23 @@ func (s *proxySettings) proxy(
 	return s.runServer(ctx, listener, server, shutdownHooks{drain: handler.Drain, halt: handler.Halt})
 }
 
-// checkGuard checks the database's schema. The proxy accepts either a fully migrated database, or one in which
-// only the guard is installed.
+// checkGuard checks that the guard is installed, or migrates the database if it was asked to. The proxy uses nothing
+// else, so its role needs only the guard's rights, even beside the payment API.
 func (s *proxySettings) checkGuard(ctx context.Context, databaseURL string, log *slog.Logger) error {
-	isGuardAlone := false
 	err := withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
-		migrated, _, err := migrations.Versions(ctx, conn)
-		if err != nil || migrated > 0 {
-			return err
-		}
 		if s.autoMigrate {
+			if migrated, _, err := migrations.Versions(ctx, conn); err != nil || migrated > 0 {
+				return err
+			}
 			// The migrations would replace a guard that a newer package has installed, and the proxy needs no more.
 			if version, err := migrations.ReadGuardVersion(ctx, conn); err != nil || version <= guardsql.Version {
 				return err
 			}
 		}
-		isGuardAlone, s.autoMigrate = true, false
+		s.autoMigrate = false
 		return guard.CheckInstalled(ctx, conn)
 	})
-	if err != nil || isGuardAlone {
+	if err != nil || !s.autoMigrate {
 		return err
 	}
 	return s.checkSchema(ctx, databaseURL, log)

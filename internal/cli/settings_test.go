@@ -59,15 +59,15 @@ func TestMistakesGetAdvice(t *testing.T) {
 	empty, newer := pgtest.Empty(t), pgtest.New(t)
 	_, err := newer.Conn(t).Exec(t.Context(), "UPDATE public.payonce_schema_version SET version = version + 1")
 	require.NoError(t, err)
-	proxy := func(upstream, database string) []string {
-		return []string{"proxy", proxyRoutes, "--upstream", upstream, "--database-url", database}
+	proxy := func(upstream, database string, flags ...string) []string {
+		return append([]string{"proxy", proxyRoutes, "--upstream", upstream, "--database-url", database}, flags...)
 	}
 	for says, args := range map[string][]string{
 		"unknown flag: --port (see payonce serve --help)": {"serve", "--port", "80"},
 		"payonce is not installed in this database":       {"keys", "list", "--database-url", empty.URL},
 		"(SQLSTATE 42501): connect as the owner":          {"migrate", "--database-url", empty.AppURL},
 		"a newer payonce has migrated the database":       {"migrate", "--database-url", newer.URL},
-		"Use the newer one":                               proxy("http://"+freeport.Closed(), newer.URL),
+		"Use the newer one":                               proxy("http://"+freeport.Closed(), newer.URL, "--auto-migrate"),
 		"the guard is missing or too old":                 proxy("http://"+freeport.Closed(), empty.AppURL),
 		"--upstream must be http://HOST or https://HOST":  proxy("127.0.0.1:9000", empty.URL),
 		"add only what it lacks of {service: upstream":    {"proxy", "--upstream", "http://" + freeport.Closed()},
