@@ -39,7 +39,8 @@ func TestPagesQuoteTheStoredRuns(t *testing.T) {
 	tables.SetArgs([]string{"results"})
 	tables.SetOut(printed)
 	require.NoError(t, tables.Execute())
-	require.Equal(t, len(all.Having("latency")), strings.Count(printed.String(), "| proxy, new key: added p99, paced |"))
+	const row = "| proxy, new key: added p99, paced |"
+	require.Equal(t, len(all.Having("latency")), strings.Count(printed.String(), row))
 }
 
 func renderRuns(t *testing.T, all ...run) map[string]string {
