@@ -99,12 +99,14 @@ BEGIN
             -- When a provider reports only a payment's total refunded amount, payonce stores a row that may combine
             -- several refunds. If such a row already includes the event's refund, ignore the event, or the refund
             -- would count twice. The row is assumed to include the refund if:
-            --   - the whole payment is recorded as refunded, or
+            --   - the whole payment is recorded as refunded, and the refund is not known to be newer than the row, or
             --   - the row's amount exceeds the refund's, and the row was stored after the time that the event reports.
             PERFORM 1 FROM payments.movements AS m
               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
                 AND (m.kind = 'refund') IS TRUE AND m.status = 'succeeded' AND m.origin <> 'manual'
-             HAVING sum(m.amount) >= p_charge.amount AND bool_or(m.trade_no IS NULL AND (m.origin = 'external' OR m.amount = p_charge.amount))
+             HAVING sum(m.amount) >= p_charge.amount
+                    AND bool_or(m.trade_no IS NULL AND (m.origin = 'external' OR m.amount = p_charge.amount)
+                                AND (m.created_at < p_evidence.reported_at) IS NOT TRUE)
                  OR bool_or(m.origin = 'external' AND m.trade_no IS NULL AND m.amount > p_evidence.refund_amount AND m.created_at > p_evidence.reported_at);
             IF FOUND THEN
                 RETURN true;

@@ -67,4 +67,4 @@ func TestBrokenRulesOfAccountsAreFound(t *testing.T) {
 }
 
 // In this history, the rest of a short transfer arrives before payonce has queried its charge.
-func TestRegressionSeedsOfReturns(t *testing.T) { requirePassing(t, newReturnsHistory, 140500547) }
+func TestRegressionSeedsOfReturns(t *testing.T) { requirePassing(t, newReturnsHistory, 22, 140500547) }
