@@ -45,10 +45,16 @@ func TestReadersSeeNoQueryString(t *testing.T) {
 	ann.submit(ann.get("/console/key?scope=ann&key=released"), "/console/key",
 		url.Values{"what": {"release"}, "reason": {"no charge"}, "confirm": {"yes"}})
 	h.exec(forgetForms) // An unknown route's hint shows that of the newest key.
+	// The log of a release keeps no query string, so nobody sees that key's.
+	for _, path := range []string{
+		"key?scope=ann&key=released", "keys?format=csv&state=released", "keys?state=released",
+	} {
+		page := ann.get("/console/" + path)
+		require.Contains(t, page.body, "POST /pay", path)
+		require.NotContains(t, page.body, "hush", path)
+	}
 	for path, isShownToOperators := range map[string]bool{
-		"key?scope=ann&key=doubt": true, "key?scope=ann&key=released": true,
-		"keys?format=csv": true, "keys?format=csv&state=released": true,
-		"keys": false, "keys?state=released": false, "keys?route=/other": false,
+		"key?scope=ann&key=doubt": true, "keys?format=csv": true, "keys": false, "keys?route=/other": false,
 		"in-doubt": false, "live": false, "search?q=doubt": false,
 	} {
 		page := reader.get("/console/" + path)
