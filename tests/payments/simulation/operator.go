@@ -142,7 +142,8 @@ func (w *world) refundAgain(k task, r *rand.Rand) {
 	switch {
 	case k.amount <= 0:
 		return
-	case k.action == casetext.CompareRefunds && (replaced || exceeds):
+	// The advice names a later refund, also one that is still on its way. Staff do not repay beside a replacement.
+	case k.action == casetext.CompareRefunds && (replaced || exceeds || i != nil && i.startedOver):
 		if replaced && w.isReported(t) {
 			w.closeCase(k)
 		}
