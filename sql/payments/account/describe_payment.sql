@@ -33,6 +33,7 @@ BEGIN
     v_account.promised := CASE WHEN FOUND AND (NOT v_is_own OR p_order.refused_at IS NOT NULL) THEN v_account.paid
                                ELSE coalesce(v_stored.promised, 0) END;
     SELECT min(c.kind) FILTER (WHERE c.kind = ANY (c_holding) AND c.charge_id = p_charge.movement_id
+                                 AND (c.kind <> 'oversold' OR p_order.refused_at IS NULL) -- It holds no refund.
                                  AND c.case_id IS DISTINCT FROM v_stored.case_id),
            bool_or(c.case_id = v_stored.case_id) IS TRUE
       INTO v_holding, v_account.has_case

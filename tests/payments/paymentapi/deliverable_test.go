@@ -129,8 +129,8 @@ func TestPaymentThatWasRefundedBeforeItWasReportedIsNotDeliverable(t *testing.T)
 	p.expectEvents("order_deliverable", 0)
 }
 
-func TestOversoldOrderIsDeliverableOnceItsCaseIsResolved(t *testing.T) {
-	t.Parallel()
+func newOversoldPurchase(t *testing.T) *purchase {
+	t.Helper()
 	p := newPurchase(t, stripeElement)
 	p.stock("tea", 1)
 	p.orderTea("order1", "CNY", 1000)
@@ -141,8 +141,24 @@ func TestOversoldOrderIsDeliverableOnceItsCaseIsResolved(t *testing.T) {
 	p.exec("UPDATE payments.inventory SET on_hand = 0, reserved = 0")
 	p.deliver(p.takeWebhooks())
 	p.expectWithheld("oversold", "status", "paid")
+	return p
+}
+
+func TestOversoldOrderIsDeliverableOnceItsCaseIsResolved(t *testing.T) {
+	t.Parallel()
+	p := newOversoldPurchase(t)
 	p.resolveCase("oversold")
 	p.expectDeliverable(1)
+}
+
+func TestOversoldOrderIsRefundedOnceItIsRefused(t *testing.T) {
+	t.Parallel()
+	p := newOversoldPurchase(t)
+	p.refuse()
+	p.advanceRefusal(0)
+	p.expectLedger("charge 1000", "refund 1000")
+	p.expectCases()
+	p.expectOwed(0)
 }
 
 func TestRefundThatOnlyAStatementShowsStopsDelivery(t *testing.T) {
