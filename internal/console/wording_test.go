@@ -40,7 +40,8 @@ func TestAskingAboutARefundReportsItsRejection(t *testing.T) {
 	require.Contains(t, present, "A refund of ¥2.00 was sent, and WeChat Pay has not confirmed it yet.")
 	require.Equal(t, 1, strings.Count(strings.ToLower(present), "refund of ¥2.00"), present)
 
-	h.exec("UPDATE payments.movements SET sent_at = sent_at - interval '1 hour'") // It can no longer arrive.
+	// The request can no longer arrive.
+	h.exec("UPDATE payments.movements SET sent_at = now() - interval '1 hour' WHERE kind = 'refund'")
 	rejection := pspsim.Fault{Provider: "wechat", Op: "refund", Fault: "decline", Code: "USER_ACCOUNT_ABNORMAL"}
 	require.NoError(t, h.simulator.Arm(rejection))
 	page = ann.submit(page, "/console/ask", nil)
