@@ -9,15 +9,12 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"sync"
-	"sync/atomic"
 )
 
-var (
-	// marks maps a goroutine's ID to a []any of the values that Mark has attached to it, innermost first.
-	marks     sync.Map
-	markCount atomic.Int64
-)
+// marks maps a goroutine's ID to a []any of the values that Mark has attached to it, innermost first.
+var marks sync.Map
 
 // Unsupported is nil if ReadID works with this version of Go.
 var Unsupported = CheckTrace(debug.Stack())
@@ -49,21 +46,25 @@ func Mark(value any, handler func()) {
 	} else {
 		defer marks.Delete(id)
 	}
-	markCount.Add(1)
-	defer markCount.Add(-1)
 	handler()
 }
 
 // ListMarks returns the values of type T that Mark has attached to the current goroutine, innermost first.
 func ListMarks[T any]() (found []T) {
-	// ReadID is slow, and most goroutines are not inside Mark, so try two cheaper checks first.
-	if markCount.Load() == 0 {
+	// ReadID is slow, so avoid it. Most goroutines are not inside Mark, and one that is may be the only one with marks.
+	stored, isSole := any(nil), false
+	marks.Range(func(_, values any) bool {
+		stored, isSole = values, stored == nil
+		return isSole
+	})
+	if stored == nil {
 		return nil
 	}
-	if isFound, isComplete := findMark(); !isFound && isComplete {
+	if isFound, isCertain := findMark(); !isFound && isCertain {
 		return nil
+	} else if !isSole || !isCertain {
+		stored, _ = marks.Load(ReadID())
 	}
-	stored, _ := marks.Load(ReadID())
 	values, _ := stored.([]any)
 	for _, value := range values {
 		if mark, ok := value.(T); ok {
@@ -76,15 +77,15 @@ func ListMarks[T any]() (found []T) {
 // maxMarkSize is far more than the size of Mark's machine code, in bytes.
 const maxMarkSize = 1 << 16
 
-// findMark looks for Mark on the calling goroutine's stack. The search is incomplete if the stack is too deep.
-func findMark() (isFound, isComplete bool) {
+// findMark looks for Mark on the calling goroutine's stack. The answer is uncertain if the stack is too deep, or if the
+// runtime is running deferred calls: after a panic or Goexit, Mark stays on the stack once it has removed its value.
+func findMark() (isFound, isCertain bool) {
 	var callers [128]uintptr
 	count, entry := runtime.Callers(2, callers[:]), reflect.ValueOf(Mark).Pointer()
-	return slices.ContainsFunc(callers[:count], func(caller uintptr) bool {
-		if caller < entry || caller > entry+maxMarkSize { // This spares most callers the slower look-up.
-			return false
-		}
-		function := runtime.FuncForPC(caller - 1)
-		return function != nil && function.Entry() == entry
-	}), count < len(callers)
+	depth := slices.IndexFunc(callers[:count], func(caller uintptr) bool {
+		isNear := caller > entry && caller <= entry+maxMarkSize // This spares most callers the slower look-up.
+		return isNear && runtime.FuncForPC(caller-1).Entry() == entry
+	})
+	isRuntime := func(caller uintptr) bool { return strings.HasPrefix(runtime.FuncForPC(caller-1).Name(), "runtime.") }
+	return depth >= 0, count < len(callers) && !slices.ContainsFunc(callers[:max(depth, 0)], isRuntime)
 }

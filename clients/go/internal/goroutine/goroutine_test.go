@@ -1,6 +1,7 @@
 package goroutine
 
 import (
+	"runtime"
 	"slices"
 	"sync"
 	"testing"
@@ -39,4 +40,26 @@ func TestEachGoroutineFindsItsOwnMarks(t *testing.T) {
 	for id := range marks.Range {
 		t.Errorf("goroutine %s is still marked", id)
 	}
+}
+
+func TestTheOnlyMarkStaysWithItsGoroutine(t *testing.T) {
+	own := new(int)
+	Mark(own, func() {
+		for name, leave := range map[string]func(){"panic": func() { panic("failed") }, "Goexit": runtime.Goexit} {
+			found := make(chan []any)
+			go func() {
+				defer func() {
+					_ = recover()
+					found <- ListMarks[any]()
+				}()
+				Mark(new(string), leave)
+			}()
+			if got := <-found; got != nil {
+				t.Errorf("after %s, a deferred call found the marks %v", name, got)
+			}
+		}
+		if !slices.Equal(ListMarks[*int](), []*int{own}) {
+			t.Error("the only marked goroutine was not recognized")
+		}
+	})
 }
