@@ -62,8 +62,8 @@ const FAILED_ELSEWHERE = "a handler failed without using the guard's transaction
 const REPLACED = "middleware failed or replaced a handler's success (if that is intended, see storeResponses)"
 const NO_TRANSACTION = { query () { throw new Error('claim.tx needs the route option transaction') } }
 
-/** @type {(name: string) => string[]} */
-const addLowerCase = (name) => [name, name.toLowerCase()]
+/** @type {(name: string) => { name: string, lower: string }} */
+const addLowerCase = (name) => ({ name, lower: name.toLowerCase() })
 const STORED_HEADERS = contract.stored_headers.map(addLowerCase)
 
 /** The guard's SQL releases the key after these redirects, unless it is told that they are a success. */
@@ -375,7 +375,7 @@ class Attempt {
     const { store, limit } = this.#settings
     /** @type {Record<string, string>} */
     const stored = {}
-    for (const [name, lower] of STORED_HEADERS.concat(store.map(addLowerCase))) {
+    for (const { name, lower } of [...STORED_HEADERS, ...store.map(addLowerCase)]) {
       if (lower in headers) stored[name] = headers[lower]
     }
     return [status, JSON.stringify(stored), body && body.length <= limit ? body : null, result]

@@ -49,11 +49,11 @@ class Capture {
    * @param {Outlet} outlet Where to hold the response. By default, it is held before any middleware gets it.
    */
   constructor (res, onEnd, outlet = res) {
-    const [{ write, end, writeHead }, { flushHeaders, destroy }] = [outlet, res]
+    const { write, end, writeHead } = outlet
     this.#res = res
     this.#onEnd = onEnd
     this.#outlet = outlet
-    this.#original = { write, end, writeHead, flushHeaders, destroy }
+    this.#original = { write, end, writeHead, flushHeaders: res.flushHeaders, destroy: res.destroy }
     this.initialHead = readHead(res)
     /** @type {Promise<Captured | null>} Resolves to null if the sender aborted the response. */
     this.response = new Promise((resolve) => { this.#resolve = resolve })
@@ -70,12 +70,11 @@ class Capture {
       headersSent: { configurable: true, get: () => Boolean(this.#head) },
       writableEnded: { configurable: true, get: () => this.#ended }
     })
-    Object.assign(outlet, {
-      writeHead: this.#writeHead.bind(this),
-      write: this.#write.bind(this),
-      end: this.#end.bind(this)
-    })
-    Object.assign(res, { flushHeaders: () => this.#write(), destroy: () => this.abort() })
+    outlet.writeHead = this.#writeHead.bind(this)
+    outlet.write = this.#write.bind(this)
+    outlet.end = this.#end.bind(this)
+    res.flushHeaders = () => this.#write()
+    res.destroy = () => this.abort()
   }
 
   /** @param {number} status @param {unknown[]} rest */
@@ -83,7 +82,7 @@ class Capture {
     if (this.#head) return this.#res
     this.#res.statusCode = status
     if (typeof rest[0] === 'string') this.#res.statusMessage = rest[0]
-    applyHeaders(this.#res, rest.find((argument) => argument && typeof argument === 'object') ?? {})
+    if (rest.length > 0) applyHeaders(this.#res, rest.find((item) => item && typeof item === 'object') ?? {})
     this.#head = readHead(this.#res)
     return this.#res
   }
@@ -119,7 +118,7 @@ class Capture {
    * @param {Head} head @param {() => void} send
    */
   flush ({ status, message, headers }, send) {
-    Object.assign(this.#outlet, this.#original)
+    if (this.#outlet !== this.#res) Object.assign(this.#outlet, this.#original)
     const res = Object.assign(this.#res, this.#original)
     try {
       Reflect.deleteProperty(res, 'writableEnded')
