@@ -48,7 +48,7 @@ SELECT p.oid::regprocedure::text
         AND p.proconfig @> ARRAY['search_path=pg_catalog, pg_temp']
         AND p.proconfig <@ ARRAY['search_path=pg_catalog, pg_temp', 'enable_seqscan=off', 'jit=off', 'plan_cache_mode=force_custom_plan', 'lock_timeout=250ms', 'lock_timeout=2s',
                                   'plan_cache_mode=force_generic_plan', 'enable_hashjoin=off', 'enable_mergejoin=off', 'enable_bitmapscan=off',
-                                  'enable_sort=off'])
+                                  'enable_sort=off', 'plan_cache_mode=auto'])
        IS NOT TRUE
  ORDER BY 1`
 

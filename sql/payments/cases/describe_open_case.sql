@@ -11,6 +11,7 @@ VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
+SET plan_cache_mode = auto -- With the setting of operator_case_list, every query would be planned for each case.
 AS $function$
 DECLARE
     c_recovery CONSTANT interval := interval '35 days'; -- A statement can reveal a lost payment for this long.
@@ -23,9 +24,8 @@ BEGIN
     --   - A loss of commits that no server has noticed yet.
     --   - A provisional recovery window, in which the servers are still checking whether their commits survived a
     --     crash.
-    IF current_setting('transaction_read_only') = 'off' THEN -- The console may read from a replica.
-        v_window := payments.get_recovery();
-    END IF;
+    v_window := CASE WHEN current_setting('transaction_read_only') = 'off' -- The console may read from a replica.
+                     THEN payments.get_recovery() END;
     SELECT * INTO v_case FROM payments.cases AS c WHERE c.merchant = p_merchant AND c.case_id = p_case_id;
     SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_case.charge_id AND m.kind = 'charge';
     PERFORM 1 FROM payments.list_recoveries() AS r
