@@ -211,7 +211,7 @@ func TestAProvisionalWindowIsNotSettled(t *testing.T) {
 // double payment and order 2's missing webhook.
 func TestLostCommitsExcuseOneOrderAndNoDoublePayment(t *testing.T) {
 	t.Parallel()
-	e := inventEvidence(t, pgtest.New(t).Conn(t), openCaseSQL("oversold", paidTwice, "A"), "")
+	e := inventEvidence(t, pgtest.New(t).Conn(t), openCaseSQL("fraud_warning", paidTwice, "A"), "")
 	e.Exposed, e.Unfinished = map[string]bool{paidTwice: true}, Unfinished{}
 	var violations []string
 	for _, verdict := range e.Check() {

@@ -94,6 +94,7 @@ WITH succeeded AS (
       FROM payments.orders AS o LEFT JOIN sums AS s USING (order_id) LEFT JOIN payments.charges AS c ON c.charge_id = o.paid_charge_id
 ), events (name) AS (
     SELECT order_id || ' order_confirmation ' FROM orders WHERE paid
+       AND order_id NOT IN (SELECT order_id FROM payments.cases WHERE kind = 'oversold' AND resolved_at IS NULL)
     UNION ALL SELECT order_id || ' order_closed ' FROM payments.orders
                WHERE status = 'closed' OR order_id IN (SELECT order_id FROM payments.journal WHERE event = 'order_closed')
     UNION ALL SELECT order_id || ' refund_notice ' || id FROM succeeded WHERE kind = 'refund' AND pays

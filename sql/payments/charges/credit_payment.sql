@@ -38,8 +38,8 @@ DECLARE
     v_paid_at timestamptz := CASE WHEN p_evidence.paid_at >= p_charge.created_at - interval '10 minutes' THEN p_evidence.paid_at END;
     -- Nothing is refunded automatically if some of the money has gone back already.
     v_refund  boolean := p_evidence.refunded IS NOT TRUE AND p_evidence.dispute_amount IS NULL;
-    -- The shop is told to deliver if the provider reports no refund, or only a partial one. The caller records a refund
-    -- or dispute next, and settle_payments tells the shop once the order is deliverable.
+    -- The shop is told to deliver if the goods are in stock, and the provider reports at most a partial refund. The
+    -- caller records a refund or dispute next, and settle_payments tells the shop once the order is deliverable.
     v_confirm boolean := (p_evidence.refunded IS NOT TRUE OR p_evidence.refunded_total < p_charge.amount) IS TRUE
         AND p_evidence.dispute_amount IS NULL;
 BEGIN
@@ -84,6 +84,16 @@ BEGIN
            due_at = NULL, updated_at = v_now, withheld = p_evidence.dispute_amount IS NOT NULL,
            lane = regexp_replace(o.lane, '^[a-z_]+', 'paid'), uneventful = o.uneventful AND v_confirm
      WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
+    -- The buyer may have another payment page open. Make those charges due, so that the reconciler closes them.
+    UPDATE payments.movements AS m
+       SET due_at = v_now
+     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'charge' AND m.status = 'pending';
+    PERFORM 1 FROM payments.order_items AS i WHERE i.merchant = p_charge.merchant AND i.order_id = p_charge.order_id;
+    IF FOUND THEN
+        PERFORM payments.sell_items(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id);
+        SELECT v_confirm AND NOT o.withheld INTO v_confirm
+          FROM payments.orders AS o WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
+    END IF;
     IF v_confirm THEN
         PERFORM payments.emit_event(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_kind => 'order_confirmation');
     ELSIF p_evidence.refunded AND p_evidence.refunded_total IS NULL THEN
@@ -91,10 +101,6 @@ BEGIN
             p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id, p_hold => 'refunded_at_provider');
         PERFORM payments.settle_payments(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
     END IF;
-    -- The buyer may have another payment page open. Make those charges due, so that the reconciler closes them.
-    UPDATE payments.movements AS m
-       SET due_at = v_now
-     WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.kind = 'charge' AND m.status = 'pending';
     -- An extra payment may have come first, and may have lost more than its own amount.
     IF NOT v_order.uneventful AND v_confirm THEN
         PERFORM payments.settle_payments(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
@@ -102,10 +108,6 @@ BEGIN
     IF v_order.status = 'closed' THEN
         PERFORM payments.open_case(p_merchant => p_charge.merchant, p_kind => 'paid_after_close', p_order_id => p_charge.order_id,
                                    p_charge_id => p_charge.movement_id, p_event_key => p_charge.movement_id, p_detail => '{}');
-    END IF;
-    PERFORM 1 FROM payments.order_items AS i WHERE i.merchant = p_charge.merchant AND i.order_id = p_charge.order_id;
-    IF FOUND THEN
-        PERFORM payments.sell_items(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id, p_charge_id => p_charge.movement_id);
     END IF;
 END;
 $function$;

@@ -220,8 +220,9 @@ func (w *world) checkShop(o *order, recorded response) {
 		w.violateOrderf(o, "shop_state/status", "%s is %s; the shop has %q", o, recorded.Status, o.view.status)
 	}
 	if t := o.view.payment; t != nil && !o.view.confirmed && !recorded.Deliverable &&
-		(t.staffRefunded || t.reversed || t.EverDisputed) {
-		return // A payment that is first seen refunded or disputed is confirmed only once its order is deliverable.
+		(t.staffRefunded || t.reversed || t.EverDisputed ||
+			slices.ContainsFunc(w.listCasesOf(o), func(c ledger.Case) bool { return c.Kind == "oversold" })) {
+		return // An order that is refunded, disputed or oversold from the start is confirmed once it is deliverable.
 	}
 	if o.view.confirmed != (recorded.PaidChargeID != "") || !o.view.confirmed && o.view.closed != (recorded.Status == "closed") {
 		w.violateOrderf(o, "shop_state/order", "%s is %s; the shop has confirmed %t, closed %t", o, recorded.Status, o.view.confirmed, o.view.closed)
