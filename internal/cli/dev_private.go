@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net/url"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -61,6 +63,11 @@ The simulator has forgotten the orders of earlier runs: its ledger omits them,
 and their refunds fail. To start empty, use --fresh or another --database-url.
 `
 
+const appDatabase = `
+A database for trying the guard in your own code:
+export DATABASE_URL="$(cat '%s')"
+`
+
 // describeDevDatabases returns the databases' part of the welcome text.
 func (s *settings) describeDevDatabases(ctx context.Context, databaseURL string) (text string, err error) {
 	used, err := hasOrders(ctx, databaseURL)
@@ -70,18 +77,26 @@ func (s *settings) describeDevDatabases(ctx context.Context, databaseURL string)
 	if err != nil || s.databaseURL != "" {
 		return text, err
 	}
-	appURL, err := createAppDatabase(ctx, databaseURL)
-	return text + "\nA database for trying the guard in your own code:\nexport DATABASE_URL='" + appURL + "'\n", err
-}
-
-// createAppDatabase adds the database app to the private cluster if it is missing, and returns its URL.
-func createAppDatabase(ctx context.Context, databaseURL string) (string, error) {
-	address, err := url.Parse(databaseURL)
+	urlFile, err := filepath.Abs(filepath.Join(s.dataDir, "keys", "app-url"))
 	if err != nil {
 		return "", err
 	}
+	text += fmt.Sprintf(appDatabase, strings.ReplaceAll(urlFile, "'", `'\''`))
+	return text, createAppDatabase(ctx, databaseURL, urlFile)
+}
+
+// createAppDatabase adds the database app to the private cluster if it is missing. Its URL holds the superuser's
+// password, so it goes to a private file, and not to the log.
+func createAppDatabase(ctx context.Context, databaseURL, urlFile string) error {
+	address, err := url.Parse(databaseURL)
+	if err != nil {
+		return err
+	}
 	address.Scheme, address.Path = "postgresql", "/app" // SQLAlchemy refuses the scheme postgres
-	return address.String(), withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
+	if err := os.WriteFile(urlFile, []byte(address.String()), 0o600); err != nil {
+		return err
+	}
+	return withConnection(ctx, databaseURL, func(conn *pgx.Conn) error {
 		var exists bool
 		err := conn.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_database WHERE datname = 'app')").Scan(&exists)
 		if err == nil && !exists {

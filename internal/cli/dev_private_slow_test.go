@@ -6,6 +6,7 @@ import (
 	"context"
 	"net/http"
 	"os"
+	"os/exec"
 	"regexp"
 	"testing"
 
@@ -22,7 +23,7 @@ func (w welcomeWriter) Write(text []byte) (int, error) { return len(text), w("",
 
 func TestDevWorksTheSameTheSecondTime(t *testing.T) {
 	t.Parallel()
-	folder, err := os.MkdirTemp("", "payonce-dev")
+	folder, err := os.MkdirTemp("", "payonce's $dev")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })
 	require.NoError(t, os.Chmod(folder, 0o755)) // under root, PostgreSQL runs as another user
@@ -34,8 +35,13 @@ func TestDevWorksTheSameTheSecondTime(t *testing.T) {
 			return root.ExecuteContext(ctx)
 		})
 		require.NoError(t, err)
-		printed := regexp.MustCompile(`(?s)API (\S+), PSP simulator (\S+)\..*DATABASE_URL='(.+)'`).FindStringSubmatch(text)
+		printed := regexp.MustCompile(`(?s)API (\S+), PSP simulator (\S+)\..*\n(export .+?)\n`).FindStringSubmatch(text)
 		require.NotNil(t, printed, text)
+		appURL, err := exec.CommandContext(t.Context(), "sh", "-ec", printed[3]+`; printf %s "$DATABASE_URL"`).Output()
+		require.NoError(t, err)
+		config, err := pgx.ParseConfig(string(appURL))
+		require.NoError(t, err)
+		require.NotContains(t, text, config.Password)
 		api := apiclient.Client{URL: printed[1], APIKey: "sk_dev_payonce"}
 		require.Equal(t, http.StatusCreated, api.Post(t.Context(), "/v1/charges", "k", cardCharge("order1")).Status)
 		if flag == "--fresh" {
@@ -45,7 +51,7 @@ func TestDevWorksTheSameTheSecondTime(t *testing.T) {
 		} else {
 			require.Contains(t, text, earlierOrders)
 		}
-		require.NoError(t, withConnection(t.Context(), printed[3], func(conn *pgx.Conn) error {
+		require.NoError(t, withConnection(t.Context(), string(appURL), func(conn *pgx.Conn) error {
 			const kept = `SELECT count(*)::text FROM pg_database WHERE datname LIKE 'payonce\_%'`
 			require.Equal(t, []string{"0", "1", "1"}[round], one(t, conn, kept))
 			return nil
