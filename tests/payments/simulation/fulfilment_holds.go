@@ -103,6 +103,8 @@ func (w *world) recordWrongRepayment(t *trade, r *rand.Rand) {
 	})
 	if right := int64(300 + w.step); chance(r, 0.3) && right < wrong.Amount {
 		o.staffRefunded, t.decisions = true, before
+		// A colleague may have made a transfer and not recorded it.
+		t.repaidBlindly = t.repaidBlindly || len(t.unrecorded) > 0
 		w.transferAs(wrong.Reference, t, right, nil)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // shop is a merchant's program: it calls the API and receives merchant webhooks.

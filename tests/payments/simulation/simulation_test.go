@@ -96,6 +96,7 @@ func TestRegressionSeedsOfThemes(t *testing.T) {
 	requirePassing(t, newHistory, 101000917, 101001426, 140500760, 140501457)
 	requirePassing(t, newAnyHistory, 150500043, 150500643, 150501014)
 	requirePassing(t, newAnyHistory, 20270105166) // Staff wait for a replacement that is in doubt.
+	requirePassing(t, newAnyHistory, 200500639)   // Staff make a transfer after a colleague's unrecorded one.
 }
 
 func requirePassing(t *testing.T, create func(uint64) history, seeds ...uint64) {
