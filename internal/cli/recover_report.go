@@ -38,7 +38,7 @@ var outstandingList = list[operator.Outstanding]{
 	},
 }
 
-const refundsStayCautious = "\nRefunds of earlier payments therefore follow the rules for lost commits (docs/lost-commits.md)."
+const refundsStayCautious = "\nRefunds of earlier payments therefore follow the rules for lost commits (docs/reference/lost-commits.md)."
 
 var verdictTexts = map[operator.LossVerdict]string{
 	operator.Harmless:     "It was declared harmless: nothing was lost, and nothing has to be repeated.",
