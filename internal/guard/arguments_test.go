@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -18,14 +17,26 @@ func TestArgumentsAtAndPastTheirLimits(t *testing.T) {
 		refused           []string
 	}
 	var (
-		scope   = parameter{"'s'", "repeat('🔑', 255)", guard.InvalidScope, []string{"NULL", "''", "repeat('s', 256)"}}
-		key     = parameter{"'k'", "repeat('鍵', 255)", guard.InvalidKey, []string{"NULL", "''", "repeat('k', 256)"}}
-		path    = parameter{"'/'", "repeat('é', 2048)", guard.InvalidRequestPath, []string{"NULL", "''", "repeat('p', 2049)"}}
-		hash    = parameter{"sha256('')", "sha256('')", guard.InvalidRequestHash, []string{"NULL", "substr(sha256(''), 2)", `sha256('') || '\x00'`}}
-		lease   = parameter{"'1 microsecond'", "'1 day'", guard.InvalidLease, []string{"NULL", "'0'", "'-1 second'", "'1 day 1 microsecond'"}}
-		ttl     = parameter{"'1 microsecond'", "'3650 days'", guard.InvalidTTL, []string{"NULL", "'23:59:59.999'", "'3650 days 1 microsecond'", "'121 months'"}}
+		scope = parameter{"'s'", "repeat('🔑', 255)", pgtest.InvalidScope, []string{"NULL", "''", "repeat('s', 256)"}}
+		key   = parameter{"'k'", "repeat('鍵', 255)", pgtest.InvalidKey, []string{"NULL", "''", "repeat('k', 256)"}}
+		path  = parameter{
+			"'/'", "repeat('é', 2048)", pgtest.InvalidRequestPath,
+			[]string{"NULL", "''", "repeat('p', 2049)"},
+		}
+		hash = parameter{
+			"sha256('')", "sha256('')", pgtest.InvalidRequestHash,
+			[]string{"NULL", "substr(sha256(''), 2)", `sha256('') || '\x00'`},
+		}
+		lease = parameter{
+			"'1 microsecond'", "'1 day'", pgtest.InvalidLease,
+			[]string{"NULL", "'0'", "'-1 second'", "'1 day 1 microsecond'"},
+		}
+		ttl = parameter{
+			"'1 microsecond'", "'3650 days'", pgtest.InvalidTTL,
+			[]string{"NULL", "'23:59:59.999'", "'3650 days 1 microsecond'", "'121 months'"},
+		}
 		fence   = parameter{"-1", "0", "IK007", []string{"NULL"}}
-		status  = parameter{"100", "599", guard.InvalidStatus, []string{"NULL", "99", "600"}}
+		status  = parameter{"100", "599", pgtest.InvalidStatus, []string{"NULL", "99", "600"}}
 		headers = parameter{"NULL", "'{}'", "IK009", []string{"'[]'", `'"text"'`, "'null'"}}
 		body    = parameter{least: "NULL", most: "'body'"}
 	)

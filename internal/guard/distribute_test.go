@@ -14,7 +14,7 @@ func TestDistributeWithoutCitus(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).Conn(t)
 	_, err := conn.Exec(t.Context(), "SELECT guard.distribute()")
-	requireSQLState(t, err, guard.CitusMissing, "CREATE EXTENSION citus")
+	requireSQLState(t, err, pgtest.CitusMissing, "CREATE EXTENSION citus")
 }
 
 // citus is a fake of the extension. Its functions have the signatures of Citus

@@ -80,11 +80,11 @@ func rejection(request guard.Request) string {
 	}
 	switch {
 	case !within(request.Scope, 255):
-		return guard.InvalidScope
+		return pgtest.InvalidScope
 	case !within(request.Key, 255):
-		return guard.InvalidKey
+		return pgtest.InvalidKey
 	case !within(request.Path, 2048):
-		return guard.InvalidRequestPath
+		return pgtest.InvalidRequestPath
 	default:
 		return ""
 	}

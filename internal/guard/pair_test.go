@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
@@ -132,7 +131,7 @@ func TestPairRefusesAPlaceholderBody(t *testing.T) {
 		statement := call + "('s', $1, 'POST /orders/1/pay', $2, gen_random_uuid())"
 		for _, body := range []string{"[object Object]", "[object Object],[object Object]", "[object Map]", "Array"} {
 			_, err := c.app.Exec(t.Context(), statement, call, body)
-			require.ErrorContains(t, err, guard.InvalidRequestHash, body)
+			require.ErrorContains(t, err, pgtest.InvalidRequestHash, body)
 		}
 		for _, body := range []string{`{"note": "[object Object]"}`, `["object Object"]`, ""} {
 			c.finish(c.query(statement, call+body, body), "201, 'paid'")

@@ -13,7 +13,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/migrations"
 )
@@ -48,12 +47,12 @@ func TestFF30_PgCronHere(t *testing.T) {
 
 	t.Run("not created", func(t *testing.T) {
 		_, err := schedule(t, owner, "0 3 * * *")
-		requireSQLState(t, err, guard.PgCronMissing, "CREATE EXTENSION pg_cron")
+		requireSQLState(t, err, pgtest.PgCronMissing, "CREATE EXTENSION pg_cron")
 		// An owner that may not read pg_cron's settings finds its database
 		// through its process.
 		require.Eventually(t, func() bool { return readPurgeJob(t, owner).Database != nil }, time.Minute, 50*time.Millisecond)
 		_, err = schedule(t, owner, "0 3 * * *")
-		requireSQLState(t, err, guard.PgCronMissing, "Run here, as an administrator: CREATE EXTENSION pg_cron;")
+		requireSQLState(t, err, pgtest.PgCronMissing, "Run here, as an administrator: CREATE EXTENSION pg_cron;")
 		database := "postgres"
 		require.Equal(t, purgeJob{Extension: "not_created", Database: &database}, readPurgeJob(t, owner))
 		require.False(t, unschedule(t, owner))
@@ -76,7 +75,7 @@ func TestFF30_PgCronHere(t *testing.T) {
 	t.Run("bad schedules", func(t *testing.T) {
 		for _, empty := range []any{nil, ""} {
 			_, err := schedule(t, owner, empty)
-			requireSQLState(t, err, guard.InvalidPurge, "")
+			requireSQLState(t, err, pgtest.InvalidPurge, "")
 		}
 		_, err := schedule(t, owner, "not a schedule")
 		require.Error(t, err)
@@ -152,7 +151,7 @@ func TestFF30_PgCronRuns(t *testing.T) {
 	_, err := schedule(t, owner, "* * * * *")
 	require.NoError(t, err)
 	_, err = schedule(t, elsewhere, "* * * * *")
-	requireSQLState(t, err, guard.PgCronMissing, "")
+	requireSQLState(t, err, pgtest.PgCronMissing, "")
 	admin := managedAdmin(t, super)
 	for _, statement := range statements(t, err, "as an administrator:") {
 		run(t, admin, statement)
@@ -196,7 +195,7 @@ func TestFF30_PgCronRuns(t *testing.T) {
 
 	require.Equal(t, "elsewhere", readPurgeJob(t, elsewhere).Extension)
 	_, err = elsewhere.Exec(t.Context(), "SELECT guard.unschedule_purge()")
-	requireSQLState(t, err, guard.PgCronMissing, "")
+	requireSQLState(t, err, pgtest.PgCronMissing, "")
 	run(t, admin, "SET ROLE guard_owner")
 	for _, statement := range statements(t, err, "as guard_owner or a superuser:") {
 		run(t, admin, statement)
@@ -212,7 +211,7 @@ func TestFF30_PgCronMissing(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.Server(t, pgtest.WithSetting("shared_preload_libraries", "")).New(t).Conn(t)
 	_, err := schedule(t, conn, "0 3 * * *")
-	requireSQLState(t, err, guard.PgCronMissing, "shared_preload_libraries")
+	requireSQLState(t, err, pgtest.PgCronMissing, "shared_preload_libraries")
 	require.False(t, unschedule(t, conn))
 	require.Equal(t, purgeJob{Extension: "not_loaded"}, readPurgeJob(t, conn))
 }

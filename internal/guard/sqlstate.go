@@ -1,21 +1,4 @@
 package guard
 
-// The SQLSTATEs that Go code tells apart. sql/guard/install/sqlstates.sql lists all that payonce's functions raise.
-const (
-	InvalidScope        = "IK001"
-	InvalidKey          = "IK002"
-	InvalidRequestPath  = "IK003"
-	InvalidRequestHash  = "IK004"
-	InvalidLease        = "IK005"
-	InvalidTTL          = "IK006"
-	InvalidStatus       = "IK008"
-	Contention          = "IK010"
-	InvalidPurge        = "IK011"
-	PgCronMissing       = "IK012"
-	CitusMissing        = "IK013"
-	InvalidOperation    = "IK014"
-	InvalidToken        = "IK017"
-	NotStored           = "IK019"
-	JournalIsAppendOnly = "IK102"
-	OrderHasCharges     = "IK103"
-)
+// InvalidOperation is the SQLSTATE with which an operator's function rejects an argument.
+const InvalidOperation = "IK014"

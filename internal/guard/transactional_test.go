@@ -139,7 +139,7 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 		require.Equal(t, "claimed", b.openDurably())
 		_, err := a.tryStore(201, "by_status", "committing")
 		require.Error(t, err)
-		require.Regexp(t, guard.NotStored+"|40001", err.Error())
+		require.Regexp(t, pgtest.NotStored+"|40001", err.Error())
 	},
 	"another body is a mismatch": func(t *testing.T, a, b *entrant) {
 		b.body = "other"
@@ -214,7 +214,7 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 		time.Sleep(11 * time.Millisecond)
 		_, err := a.tryStore(201, "by_status", "committing")
 		require.Error(t, err)
-		require.Regexp(t, guard.NotStored+"|40001", err.Error())
+		require.Regexp(t, pgtest.NotStored+"|40001", err.Error())
 		a.exec("ROLLBACK")
 		require.Equal(t, "replay", a.finish(201, "by_status", "ended"))
 		b.body = "other"
@@ -287,12 +287,12 @@ func TestEnterRequestChecksItsArguments(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).AppConn(t)
 	for call, code := range map[string]string{
-		"enter_request('', 'k', 'POST /', sha256(''))":                                 guard.InvalidScope,
-		"enter_request('s', repeat('k', 256), 'POST /', sha256(''))":                   guard.InvalidKey,
-		"enter_request('s', 'k', 'POST /', 'short')":                                   guard.InvalidRequestHash,
-		"enter_request('s', 'k', 'POST /', sha256(''), NULL, 0)":                       guard.InvalidLease,
-		"store_request('s', 'k', '', 'POST /', sha256(''), 201, '{}', '')":             guard.InvalidToken,
-		"store_request('s', '', repeat('0', 32), 'POST /', sha256(''), 201, '{}', '')": guard.InvalidKey,
+		"enter_request('', 'k', 'POST /', sha256(''))":                                 pgtest.InvalidScope,
+		"enter_request('s', repeat('k', 256), 'POST /', sha256(''))":                   pgtest.InvalidKey,
+		"enter_request('s', 'k', 'POST /', 'short')":                                   pgtest.InvalidRequestHash,
+		"enter_request('s', 'k', 'POST /', sha256(''), NULL, 0)":                       pgtest.InvalidLease,
+		"store_request('s', 'k', '', 'POST /', sha256(''), 201, '{}', '')":             pgtest.InvalidToken,
+		"store_request('s', '', repeat('0', 32), 'POST /', sha256(''), 201, '{}', '')": pgtest.InvalidKey,
 	} {
 		_, err := conn.Exec(t.Context(), "SELECT * FROM guard."+call)
 		requireSQLState(t, err, code, "")

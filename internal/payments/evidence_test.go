@@ -19,10 +19,10 @@ func TestEvidenceStays(t *testing.T) {
 	_, err := owner.Exec(t.Context(), charge, "o1", "alipay")
 	require.NoError(t, err)
 	for statement, code := range map[string]string{
-		"UPDATE payments.journal SET event = 'nothing'":     guard.JournalIsAppendOnly,
-		"DELETE FROM payments.journal":                      guard.JournalIsAppendOnly,
-		"TRUNCATE payments.journal":                         guard.JournalIsAppendOnly,
-		"DELETE FROM payments.orders WHERE order_id = 'o1'": guard.OrderHasCharges,
+		"UPDATE payments.journal SET event = 'nothing'":     pgtest.JournalIsAppendOnly,
+		"DELETE FROM payments.journal":                      pgtest.JournalIsAppendOnly,
+		"TRUNCATE payments.journal":                         pgtest.JournalIsAppendOnly,
+		"DELETE FROM payments.orders WHERE order_id = 'o1'": pgtest.OrderHasCharges,
 		"UPDATE payments.orders SET amount = -5":            checkViolation,
 		"UPDATE payments.orders SET status = 'banana'":      checkViolation,
 		"UPDATE payments.movements SET amount = 0":          checkViolation,

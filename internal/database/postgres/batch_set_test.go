@@ -54,7 +54,7 @@ func TestSetStatementsGiveEachCallItsOwnResult(t *testing.T) {
 	t.Parallel()
 	r := newBatchRig(t, pgtest.New(t))
 	b, a, invalid := newAttempt("b"), newAttempt("a"), newAttempt("")
-	require.Equal(t, []string{"claimed", "claimed", "conflict", guard.InvalidKey}, r.runAttempts(b, a, newAttempt("b"), invalid))
+	require.Equal(t, []string{"claimed", "claimed", "conflict", pgtest.InvalidKey}, r.runAttempts(b, a, newAttempt("b"), invalid))
 	require.Equal(t, []string{"completed", "claimed", "completed", "completed"}, r.runAttempts(b, newAttempt("c"), a, a))
 	require.Equal(t, []string{"replayb", "conflict", "replaya"}, r.runAttempts(newAttempt("b"), newAttempt("c"), newAttempt("a")))
 	require.Equal(t, 1, r.count("SELECT count(DISTINCT xmin::text) FROM guard.idempotency_keys"), "the second batch was one transaction")

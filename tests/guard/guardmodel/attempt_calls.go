@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // An attempt begins with one SQL function and ends with another, and the guard has several such pairs. These maps hold
@@ -88,10 +89,10 @@ func (a *attemptCalls) commitEarly(ctx context.Context) error {
 	return err
 }
 
-// end calls the function that ends the attempt. That function may raise guard.NotStored to keep the transaction from
+// end calls the function that ends the attempt. That function may raise pgtest.NotStored to keep the transaction from
 // committing. The outcome is then recorded as "refused".
 func (a *attemptCalls) end(ctx context.Context, e ending) error {
-	if err := a.query(ctx, endStatements, e).Scan(&a.outcome); guard.SQLState(err) == guard.NotStored {
+	if err := a.query(ctx, endStatements, e).Scan(&a.outcome); guard.SQLState(err) == pgtest.NotStored {
 		a.outcome = "refused"
 	} else if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // breakpoint makes a SQL function pause just before the text `before`. The function waits there for as long as the
@@ -72,7 +73,7 @@ func TestFF03_PurgedUnderAClaim(t *testing.T) {
 }
 
 // TestClaimGivesUp hides an existing row from a claim, so that the claim's insert conflicts again and again. After a
-// limited number of tries, the claim must fail with guard.Contention. It must never proceed without the key.
+// limited number of tries, the claim must fail with pgtest.Contention. It must never proceed without the key.
 func TestClaimGivesUp(t *testing.T) {
 	t.Parallel()
 	p := newPaused(t, newTarget(t), replacement{
@@ -80,7 +81,7 @@ func TestClaimGivesUp(t *testing.T) {
 	})
 	claimAndComplete(p.desk, p.owner)
 	p.start()
-	require.Equal(t, guard.Contention, guard.SQLState(p.steps.sessions[0].last.err))
+	require.Equal(t, pgtest.Contention, guard.SQLState(p.steps.sessions[0].last.err))
 }
 
 // paused is a claim that stops at breakpoints, while the test continues on other connections.

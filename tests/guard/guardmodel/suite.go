@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
 // Run tests a target against the guard's contract. The same tests run for every PostgreSQL version, pooler and query
@@ -430,13 +431,13 @@ func badArguments(d desk) {
 	}
 	_, completeErr := guard.Complete(ctx, d.app, d.holder(1), guard.Response{Status: 99})
 	for state, err := range map[string]error{
-		guard.InvalidScope:       claim(func(r *guard.Request) { r.Scope = "" }, time.Hour, time.Hour),
-		guard.InvalidKey:         claim(func(r *guard.Request) { r.Key = tooLong }, time.Hour, time.Hour),
-		guard.InvalidRequestPath: claim(func(r *guard.Request) { r.Path = "" }, time.Hour, time.Hour),
-		guard.InvalidRequestHash: claim(func(r *guard.Request) { r.Hash = []byte("short") }, time.Hour, time.Hour),
-		guard.InvalidLease:       claim(func(*guard.Request) {}, 0, time.Hour),
-		guard.InvalidTTL:         claim(func(*guard.Request) {}, time.Hour, time.Minute),
-		guard.InvalidStatus:      completeErr,
+		pgtest.InvalidScope:       claim(func(r *guard.Request) { r.Scope = "" }, time.Hour, time.Hour),
+		pgtest.InvalidKey:         claim(func(r *guard.Request) { r.Key = tooLong }, time.Hour, time.Hour),
+		pgtest.InvalidRequestPath: claim(func(r *guard.Request) { r.Path = "" }, time.Hour, time.Hour),
+		pgtest.InvalidRequestHash: claim(func(r *guard.Request) { r.Hash = []byte("short") }, time.Hour, time.Hour),
+		pgtest.InvalidLease:       claim(func(*guard.Request) {}, 0, time.Hour),
+		pgtest.InvalidTTL:         claim(func(*guard.Request) {}, time.Hour, time.Minute),
+		pgtest.InvalidStatus:      completeErr,
 	} {
 		require.Equal(d, state, guard.SQLState(err), "%v", err)
 	}
