@@ -41,7 +41,8 @@ func buildPython(ctx context.Context, root, _, runtime string) ([]string, error)
 			"port=os.environ['PORT'], threads=os.environ.get('POOL_SIZE', 16))"}
 	}
 	suite := root + "/" + suiteFolder
-	path := []string{suite + "/" + folder, root + "/clients/python"}
+	// The previous release's app imports a module from that release's examples.
+	path := []string{suite + "/" + folder, root + "/clients/python", root + "/examples/middleware/fastapi"}
 	if older != "" {
 		path = append(path, venv+"/"+older)
 	}

@@ -207,7 +207,7 @@ const goIntegrationTests = "github.com/payonce/payonce/clients/go/internal/integ
 
 // runGoTests runs `go test` in another Go module, against a new PostgreSQL server.
 func runGoTests(t *testing.T, module string, arguments ...string) string {
-	db := pgtest.Server(t).Empty(t)
+	db := startServer(t).Empty(t)
 	new(target).install(t, db)
 	output, err := clientapps.Run(t.Context(), findRoot(t)+"/tests/packages/conformance/"+module, append([]string{
 		"env", "DATABASE_URL=" + db.AppURL, "ADMIN_URL=" + db.URL, "PAYONCE_TEST_DATABASE_URL=" + db.URL,

@@ -128,7 +128,7 @@ func TestNoSpanHoldsAResponse(t *testing.T) {
 				ctx, span := provider.Tracer("app").Start(t.Context(), "request")
 				request, response := httptest.NewRequestWithContext(ctx, http.MethodPost, "/", nil), httptest.NewRecorder()
 				request.Header.Set("Idempotency-Key", key)
-				handler.ServeHTTP(response, request)
+				guard.StoreResponses(handler).ServeHTTP(response, request)
 				span.End()
 				if response.Code != status || response.Body.String() != secret || calls != 1 {
 					t.Errorf("%s: got %d %s after %d calls", name, response.Code, response.Body, calls)
