@@ -21,7 +21,7 @@ import payonce
 import psycopg
 from fastapi import FastAPI
 
-LEASE = 0.9
+LEASE = 1.5
 _SERVER = os.environ["PAYONCE_TEST_DATABASE_URL"]
 
 

@@ -38,6 +38,30 @@ func refuseConnection(context.Context) (net.Conn, error) {
 	return nil, errors.New("connection refused")
 }
 
+// promptConn delivers the server's first byte without waiting for it, or a busy machine could make a healthy host look
+// silent. Without TLS, that byte is R, for the authentication request.
+type promptConn struct {
+	net.Conn
+	reads int
+}
+
+func (c *promptConn) Read(into []byte) (int, error) {
+	switch c.reads++; c.reads {
+	case 1:
+		return copy(into, "R"), nil
+	case 2:
+		if _, err := c.Conn.Read(make([]byte, 1)); err != nil {
+			return 0, err
+		}
+	}
+	return c.Conn.Read(into)
+}
+
+func respondAtOnce(ctx context.Context) (net.Conn, error) {
+	conn, err := reachServer(ctx)
+	return &promptConn{Conn: conn}, err
+}
+
 // sleepingConn delivers nothing until its host is awake.
 type sleepingConn struct {
 	net.Conn
@@ -94,16 +118,16 @@ func TestSilentHostIsPassedOver(t *testing.T) {
 		run(t, kind, func(f *fixture) {
 			f.t.Parallel()
 			var dials atomic.Int32
-			var settings []string
+			settings := []string{"sslmode", "disable"}
 			if kind == "connect_timeout" {
-				settings = []string{kind, "2"}
+				settings = append(settings, kind, "2")
 			}
 			config := configureHosts(settings, func(ctx context.Context) (net.Conn, error) {
 				if dials.Add(1); kind == "accepts" {
 					return f.sleepUntil(nil)(ctx)
 				}
 				return dropPackets(ctx)
-			}, reachServer)
+			}, respondAtOnce)
 			if kind == "addresses of one name" {
 				config.ConnConfig.Fallbacks = []*pgconn.FallbackConfig{{Host: "db"}}
 				config.ConnConfig.Host, config.ConnConfig.LookupFunc = "db", func(context.Context, string) ([]string, error) {
