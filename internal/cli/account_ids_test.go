@@ -16,10 +16,11 @@ import (
 	"github.com/payonce/payonce/internal/merchants"
 	"github.com/payonce/payonce/internal/pspsim"
 	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/psptest"
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
-const replacedAccount = "but its charges were made with"
+const replacedAccount = "these credentials do not show the charge"
 
 // serveOverTLS returns a base URL of the simulated Stripe that a live key may have.
 func (s *shop) serveOverTLS() string {
@@ -94,7 +95,8 @@ func TestCommandsRefuseAReplacedAccount(t *testing.T) {
 	for _, line := range []string{"reconcile", "statement"} {
 		text, code := command(t, "", append(strings.Fields(line), "--database-url", s.db.URL)...)
 		require.Equal(t, exitFailed, code, text)
-		require.Contains(t, text, `the wechat account of the environment is "1900000009", `+replacedAccount)
+		require.Contains(t, text,
+			`the wechat account of the environment has changed from "1900000001" to "1900000009": `+replacedAccount)
 	}
 }
 
@@ -121,7 +123,102 @@ func TestAReloadRefusesAReplacedAccount(t *testing.T) {
 	require.NoError(t, served.Reload(t.Context(), test, live))
 	got := servertest.NewClient(served.API, "sk_test_shop").Post(t.Context(), "/v1/charges", "1", cardCharge("order1"))
 	require.Equal(t, http.StatusCreated, got.Status, got.Body)
-	require.ErrorContains(t, served.Reload(t.Context(), live, test),
-		`the stripe account of merchant "shop" is "live mode", `+replacedAccount+` "test mode"`)
-	require.NoError(t, served.Reload(t.Context(), load("sk_test_rotated", address), test))
+	err = served.Reload(t.Context(), live, test)
+	require.ErrorContains(t, err, `the stripe account of merchant "shop" has changed`)
+	require.ErrorContains(t, err, replacedAccount)
+	require.NoError(t, served.Reload(t.Context(), load(rotatedKey, s.acceptRotatedKey().URL+"/stripe"), test))
+}
+
+const rotatedKey = "sk_test_rotated"
+
+// acceptRotatedKey serves the shop's simulator at an address where rotatedKey opens the same Stripe account.
+func (s *shop) acceptRotatedKey() *httptest.Server {
+	key, simulator := psptest.Keys(s.t).StripeSecretKey, s.simulator.Handler()
+	account := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Header.Set("Authorization", strings.Replace(r.Header.Get("Authorization"), rotatedKey, key, 1))
+		simulator.ServeHTTP(w, r)
+	}))
+	s.t.Cleanup(account.Close)
+	return account
+}
+
+// openOtherStripeAccount returns the shop's settings with a valid key of a new Stripe account in the same mode.
+func (s *shop) openOtherStripeAccount() map[string]string {
+	keys := psptest.OtherKeys(s.t)
+	_, account := psptest.Simulate(s.t, pspsim.Options{Quiet: true, Keys: keys})
+	return s.withStripe(keys.StripeSecretKey, account)
+}
+
+func (s *shop) withStripe(key string, account *httptest.Server) map[string]string {
+	providers := maps.Clone(s.providers)
+	providers["PAYONCE_STRIPE_SECRET_KEY"], providers["PAYONCE_STRIPE_BASE_URL"] = key, account.URL+"/stripe"
+	return providers
+}
+
+func (s *shop) startAndStop(providers map[string]string) error {
+	s.providers = providers
+	stop, err := s.serve()
+	if err != nil {
+		return err
+	}
+	return stop()
+}
+
+func TestANewStripeKeyMustShowTheLatestCharge(t *testing.T) {
+	t.Parallel()
+	const page = `{"order_id":"order1","provider":"stripe","method":"checkout","amount":1000,"currency":"USD",
+		"subject":"Tea","return_url":"https://shop.example/thanks"}`
+	for name, test := range map[string]struct {
+		charge, age string
+		paidLater   bool
+	}{
+		"a card":                        {cardCharge("order1"), "0", false},
+		"a card of yesterday":           {cardCharge("order1"), "1 day", false},
+		"a card of last year":           {cardCharge("order1"), "1 year", false},
+		"an open page":                  {page, "0", false},
+		"a page paid while no one runs": {page, "0", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newShop(t, pspsim.BuyerWaits)
+			stop := s.mustServe("--number-prefix", "none")
+			s.expect(http.StatusCreated, "/v1/charges", "1", test.charge)
+			require.NoError(t, stop())
+			run(t, s.db.Conn(t), "UPDATE payments.movements SET created_at = created_at - interval '"+test.age+"'")
+			account := s.acceptRotatedKey()
+			if test.paidLater {
+				psptest.Control(t, account.URL+"/buyer", `{"provider":"stripe","out_trade_no":"order1","action":"pay"}`, nil)
+			}
+			first, rotated, ledger := s.providers, s.withStripe(rotatedKey, account), s.simulator.Ledger()
+
+			err := s.startAndStop(s.openOtherStripeAccount())
+			require.ErrorContains(t, err, replacedAccount)
+			require.ErrorContains(t, err, "resource_missing")
+			require.NotContains(t, err.Error(), "sk_test")
+			require.NoError(t, s.startAndStop(rotated))
+			require.Equal(t, ledger, s.simulator.Ledger())
+
+			account.Close()
+			require.NoError(t, s.startAndStop(rotated), "a known key needs no call to Stripe")
+			require.NoError(t, s.startAndStop(first))
+			require.ErrorContains(t, s.startAndStop(rotated), replacedAccount, "Stripe cannot be reached")
+		})
+	}
+}
+
+// A release that did not compare accounts may have left the charges of two in one database.
+func TestOnlyTheLatestChargeIdentifiesTheAccount(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, pspsim.BuyerWaits)
+	first, rotated := s.providers, s.withStripe(rotatedKey, s.acceptRotatedKey())
+	earlier := s.openOtherStripeAccount()
+	for i, providers := range []map[string]string{earlier, first} {
+		run(t, s.db.Conn(t), "UPDATE payments.installation SET policy = policy - 'account_ids'")
+		s.providers = providers
+		stop := s.mustServe("--number-prefix", "none")
+		s.expect(http.StatusCreated, "/v1/charges", fmt.Sprint(i), cardCharge(fmt.Sprint("order", i)))
+		require.NoError(t, stop())
+	}
+	require.ErrorContains(t, s.startAndStop(earlier), replacedAccount)
+	require.NoError(t, s.startAndStop(rotated))
 }

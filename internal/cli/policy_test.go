@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -107,8 +109,10 @@ func TestServeRecordsItsPolicy(t *testing.T) {
 	require.NoError(t, err)
 	want := payments.StoredPolicy{Policy: payments.DefaultConfig().Policy, Recorded: true}
 	want.AccountPrefixes = map[string]string{"": ""}
+	keyHash := sha256.Sum256([]byte(s.providers["PAYONCE_STRIPE_SECRET_KEY"]))
+	stripeID := "key hash " + hex.EncodeToString(keyHash[:6])
 	want.AccountIDs = map[string]string{
-		"2c2p/": "JT01", "alipay/": "2021000000000001", "stripe/": "test mode", "wechat/": "1900000001",
+		"2c2p/": "JT01", "alipay/": "2021000000000001", "stripe/": stripeID, "wechat/": "1900000001",
 	}
 	require.Equal(t, want, stored)
 
@@ -120,7 +124,7 @@ func TestServeRecordsItsPolicy(t *testing.T) {
 	require.NoError(t, err)
 	require.JSONEq(t, `{"lease_ns": 60e9, "key_ttl_ns": 604800e9, "event_ttl_ns": 3600000e9, "provider_deadline_ns": 30e9,
 		"checkout_time_ns": 0, "number_prefix": "t", "account_prefixes": {"": "t"}, "auto_refund": false,
-		"account_ids": {"2c2p/": "JT01", "alipay/": "2021000000000001", "stripe/": "test mode", "wechat/": "1900000001"},
+		"account_ids": {"2c2p/": "JT01", "alipay/": "2021000000000001", "stripe/": "`+stripeID+`", "wechat/": "1900000001"},
 		"simulated": false}`, one(t, s.db.Conn(t), "SELECT policy::text FROM payments.installation"))
 }
 

@@ -90,8 +90,6 @@ func (s Set) CheckComplete(ctx context.Context, db guard.DB, previous Set) error
 	return nil
 }
 
-const hasChargesSQL = `SELECT payments.has_charges(p_account => $1::text, p_provider => $2::text)`
-
 // CheckAccountIDs returns an error if s replaces a provider account that has charges, because the new account would
 // report them as unpaid. It takes the stored payments.Policy.AccountIDs, and returns those to store. They keep the IDs
 // of providers that s lacks, which may come back.
@@ -104,18 +102,13 @@ func (s Set) CheckAccountIDs(ctx context.Context, db guard.DB, stored map[string
 			if ids[key] = id; stored[key] == "" || stored[key] == id {
 				continue
 			}
-			var hasCharges bool
-			if err := db.QueryRow(ctx, hasChargesSQL, name, provider.Name()).Scan(&hasCharges); err != nil {
-				return nil, fmt.Errorf("look for the charges of a replaced provider account: %w", err)
-			}
-			if hasCharges {
+			if err := payments.ConfirmAccount(ctx, db, name, provider); err != nil {
 				source := "the environment"
 				if name != "" {
 					source = fmt.Sprintf("merchant %q", name)
 				}
-				return nil, fmt.Errorf("the %s account of %s is %q, but its charges were made with %q: set that one "+
-					"again, and see docs/rotating-keys.md#move-to-another-provider-account",
-					provider.Name(), source, id, stored[key])
+				return nil, fmt.Errorf("the %s account of %s has changed from %q to %q: %w",
+					provider.Name(), source, stored[key], id, err)
 			}
 		}
 	}

@@ -1,12 +1,15 @@
 package payments
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
@@ -152,4 +155,27 @@ func (a *accounts) listPrefixes() map[string]string {
 		prefixes[name] = account.NumberPrefix
 	}
 	return prefixes
+}
+
+// ConfirmAccount returns an error unless the provider shows the account's latest charge, or there is none. It compares
+// the provider's own ID, because another account can have a payment with the same merchant reference.
+func ConfirmAccount(ctx context.Context, db guard.DB, account string, provider psp.Provider) error {
+	ctx, cancel := context.WithTimeout(ctx, DefaultConfig().Deadline)
+	defer cancel()
+	var found movementColumns
+	err := db.QueryRow(ctx, `SELECT `+movementColumnList+` FROM payments.find_latest_charge(p_account => $1::text, `+
+		`p_provider => $2::text) AS r`, account, provider.Name()).Scan(found.targets()...)
+	charge, reason := found.movement(), "it has no ID of the provider yet"
+	if err != nil || charge.ID == "" {
+		return err
+	}
+	if charge.TradeNo != "" {
+		shown := provider.Query(ctx, charge.Trade())
+		if shown.TradeNo == charge.TradeNo || slices.Contains(shown.OtherIDs, charge.TradeNo) {
+			return nil
+		}
+		reason = fmt.Sprint(cmp.Or[any](shown.Err, cmp.Or(shown.Code, "not found")))
+	}
+	return fmt.Errorf("these credentials do not show the charge %s (%s): check them, and see "+
+		"docs/rotating-keys.md#move-to-another-provider-account", charge.ID, reason)
 }

@@ -13,8 +13,7 @@ const CloseGrace = 10 * time.Minute
 
 // Policy states what a provider's behavior allows payonce to conclude and to send.
 type Policy struct {
-	// AccountID tells this account from others that know none of its payments. It is no secret, and outlasts a change
-	// of credentials.
+	// AccountID differs for any account that knows none of this one's payments. It is no secret.
 	AccountID string
 	// ChargeWindow and RefundWindow are the in-flight windows. During this time, a direct debit or a refund with an
 	// unknown result may still take effect, and "not found" proves nothing.

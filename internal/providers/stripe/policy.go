@@ -13,12 +13,8 @@ const chargeWindow = 10 * time.Minute
 // limit for that (docs.stripe.com/error-low-level). payonce can stop a charge from completing late by cancelling its
 // intent. It cannot stop a refund, so a refund stays in doubt for the 24 hours that Stripe stores its idempotency key.
 func (p *Provider) Policy() psp.Policy {
-	mode := "test mode" // A key shows nothing else about its account.
-	if p.live {
-		mode = "live mode"
-	}
 	return psp.Policy{
-		AccountID:    mode,
+		AccountID:    p.accountID,
 		ChargeWindow: chargeWindow, RefundWindow: 24 * time.Hour, ResendCharge: true, ResendRefund: true,
 		LostRefundWait: 10 * time.Minute,
 		CancelAfter:    time.Minute, BankDebits: true,

@@ -6,6 +6,7 @@ package stripe
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -63,6 +64,7 @@ type Provider struct {
 	client         *sdk.Client
 	live           bool
 	webhookSecrets []string
+	accountID      string // a hash of the key, because a key does not name its account
 	// unclaimed means that the key belongs to a sandbox that Stripe's CLI created. Until somebody claims that sandbox,
 	// it has no dashboard in which the key can be edited.
 	unclaimed bool
@@ -101,6 +103,7 @@ func New(config Config) (*Provider, error) {
 	return &Provider{
 		client: sdk.NewClient(config.SecretKey, sdk.WithBackends(backends)), live: config.live(), webhookSecrets: secrets,
 		unclaimed: strings.HasPrefix(config.SecretKey, "rkcs_test_"),
+		accountID: fmt.Sprintf("key hash %.6x", sha256.Sum256([]byte(config.SecretKey))),
 	}, nil
 }
 
