@@ -84,13 +84,12 @@ func (p *Provider) maintain(ctx context.Context, asked action) (outcome, error) 
 // seal encodes a request as XML, encrypts it for 2C2P as a JWE (RSA-OAEP and A256GCM), and signs the result with the
 // merchant's key as a JWS (PS256). See reference-jwt-with-key.
 func (p *Provider) seal(asked action) (string, error) {
-	plain, err := xml.Marshal(asked)
-	if err != nil {
-		return "", fmt.Errorf("2c2p: write a request: %w", err)
-	}
-	encrypter, err := jose.NewEncrypter(jose.A256GCM, jose.Recipient{Algorithm: jose.RSA_OAEP, Key: p.public}, nil)
-	if err != nil {
-		return "", fmt.Errorf("2c2p: encrypt a request: %w", err)
+	plain, errXML := xml.Marshal(asked)
+	encrypter, errPublic := jose.NewEncrypter(jose.A256GCM, jose.Recipient{Algorithm: jose.RSA_OAEP, Key: p.public}, nil)
+	signer, errPrivate := jose.NewSigner(jose.SigningKey{Algorithm: jose.PS256, Key: p.private},
+		(&jose.SignerOptions{}).WithType("JWT"))
+	if err := errors.Join(errXML, errPublic, errPrivate); err != nil {
+		return "", fmt.Errorf("2c2p: prepare a request: %w", err)
 	}
 	encrypted, err := encrypter.Encrypt(plain)
 	if err != nil {
@@ -99,11 +98,6 @@ func (p *Provider) seal(asked action) (string, error) {
 	inner, err := encrypted.CompactSerialize()
 	if err != nil {
 		return "", fmt.Errorf("2c2p: encrypt a request: %w", err)
-	}
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.PS256, Key: p.private},
-		(&jose.SignerOptions{}).WithType("JWT"))
-	if err != nil {
-		return "", fmt.Errorf("2c2p: sign a request: %w", err)
 	}
 	signed, err := signer.Sign([]byte(inner))
 	if err != nil {
