@@ -196,8 +196,8 @@ func explainInput(cmd *cobra.Command) {
 
 // explainSQLError adds advice to an SQL error, and names the flag (--older-than) instead of the parameter (p_older_than).
 func explainSQLError(cmd *cobra.Command, err error) error {
-	var refused *pgconn.PgError
-	if !errors.As(err, &refused) {
+	refused, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok {
 		return err
 	}
 	switch refused.Code {

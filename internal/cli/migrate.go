@@ -113,8 +113,7 @@ func (s *settings) distribute(cmd *cobra.Command, conn *pgx.Conn) (err error) {
 
 func schedulePurge(ctx context.Context, conn *pgx.Conn) error {
 	_, err := conn.Exec(ctx, "SELECT guard.schedule_purge()")
-	var refused *pgconn.PgError
-	if errors.As(err, &refused) && refused.Hint != "" {
+	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Hint != "" {
 		return fmt.Errorf("schedule the purge: %w\n%s", err, refused.Hint)
 	}
 	if err != nil {

@@ -16,8 +16,6 @@ import (
 	"time"
 	_ "time/tzdata" // a container may have no time zone database
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/i18n"
@@ -330,7 +328,6 @@ func (v *visit) fail(status int, name string, args ...any) error {
 func (v *visit) handleError(err error) {
 	var refused rejection
 	var ambiguous *operator.AmbiguousError
-	var pgErr *pgconn.PgError
 	switch {
 	case errors.As(err, &refused):
 		err = v.fail(refused.status, refused.text)
@@ -339,7 +336,7 @@ func (v *visit) handleError(err error) {
 	case errors.As(err, &ambiguous):
 		ambiguous.Merchants = keepFirst(v, ambiguous.Merchants)
 		err = v.render(http.StatusMultipleChoices, "merchants", v.text("order_title", ambiguous.OrderID), ambiguous)
-	case errors.As(err, &pgErr) && pgErr.Code == "42501":
+	case postgres.IsDenied(err):
 		v.Log.ErrorContext(v.r.Context(), "the console's role may not do this", "error", err)
 		err = v.fail(http.StatusInternalServerError, "error.rights")
 	default:

@@ -2,12 +2,11 @@ package doctor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 )
 
@@ -18,13 +17,12 @@ func checkRequest(ctx context.Context, p *target) ([]Finding, error) {
 		return nil, fmt.Errorf("begin a claim: %w", err)
 	}
 	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }()
-	var refused *pgconn.PgError
 	switch err := guard.WarmUp(ctx, tx); {
 	case err == nil:
 		return nil, nil
-	case !errors.As(err, &refused):
+	case postgres.SQLState(err) == "":
 		return nil, err
-	case refused.Code == "42501" || refused.Code == "25006":
+	case postgres.IsDenied(err) || postgres.SQLState(err) == "25006":
 		return nil, nil // other checks report missing privileges and a read-only session
 	default:
 		return []Finding{RequestsFail.newFinding("%v", err)}, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
@@ -46,7 +47,7 @@ func FuzzClaim(f *testing.F) {
 		}
 
 		claimed, err := claim()
-		require.Equal(t, rejection(request), guard.SQLState(err), "%v", err)
+		require.Equal(t, rejection(request), postgres.SQLState(err), "%v", err)
 		if err != nil {
 			return
 		}

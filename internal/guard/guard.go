@@ -6,12 +6,10 @@ package guard
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // Outcome is the result of a claim or a completion. Schema payments defines
@@ -178,13 +176,4 @@ func scanBool(row pgx.Row, doing string) (bool, error) {
 		return false, fmt.Errorf("%s: %w", doing, err)
 	}
 	return done, nil
-}
-
-// SQLState is the five-character code of a database error, or empty.
-func SQLState(err error) string {
-	var pgErr *pgconn.PgError
-	if errors.As(err, &pgErr) {
-		return pgErr.Code
-	}
-	return ""
 }

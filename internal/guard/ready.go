@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/payonce/payonce/internal/database/postgres"
 )
 
 // readySQL calls a guard function, because a broken installation may run plain SQL but not PL/pgSQL. On Citus the
@@ -36,7 +36,7 @@ func Ready(ctx context.Context, db DB) error {
 	// Test the standby by committing an empty WAL message, which changes no table. Reading pg_stat_replication would
 	// not do: our role may be unable to see it, and a frozen standby still looks connected.
 	err := db.QueryRow(ctx, `SELECT pg_catalog.pg_logical_emit_message(true, 'payonce', '')`).Scan(nil)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); err == nil || ok && refused.Code == "42501" {
+	if err == nil || postgres.IsDenied(err) {
 		return nil // without permission for that function, the standby cannot be tested
 	}
 	return fmt.Errorf("commit to the synchronous standby: %w", err)

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -60,7 +60,7 @@ func (s step) check(t *testing.T, conn *pgx.Conn) {
 	}
 	if sqlstate.MatchString(s.want) {
 		_, err := conn.Exec(t.Context(), "SAVEPOINT refused; "+sql)
-		require.Equal(t, s.want, guard.SQLState(err), "%s: %v", sql, err)
+		require.Equal(t, s.want, postgres.SQLState(err), "%s: %v", sql, err)
 		run(t, conn, "ROLLBACK TO refused; RELEASE refused")
 		return
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -315,7 +315,7 @@ func TestReadOnlyTransactionClaimsNothing(t *testing.T) {
 	for _, function := range []string{"enter_request", "open_request"} {
 		call := "SELECT outcome FROM guard." + function + "('s', $1, 'POST /', sha256(''))"
 		_, err := conn.Exec(t.Context(), call, "new")
-		require.Equal(t, "25006", guard.SQLState(err), function)
+		require.Equal(t, "25006", postgres.SQLState(err), function)
 		require.Equal(t, []string{"replay"}, rows(t, conn, call, done.key), function)
 	}
 }

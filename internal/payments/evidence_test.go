@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -29,7 +29,7 @@ func TestEvidenceStays(t *testing.T) {
 		"UPDATE payments.movements SET status = 'banana'":   checkViolation,
 	} {
 		_, err := owner.Exec(t.Context(), statement)
-		require.Equal(t, code, guard.SQLState(err), statement)
+		require.Equal(t, code, postgres.SQLState(err), statement)
 	}
 
 	_, err = owner.Exec(t.Context(), `INSERT INTO payments.orders (order_id, merchant, amount, currency, status, created_at, updated_at)

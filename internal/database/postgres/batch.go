@@ -145,8 +145,7 @@ func rolledBack(err error) bool {
 
 // conflicted reports whether a batch failed because of a conflict with another transaction.
 func conflicted(err error) bool {
-	reported, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && slices.Contains([]string{"57014", "55P03", "40001", "40P01"}, reported.Code)
+	return slices.Contains([]string{"57014", "55P03", "40001", "40P01"}, SQLState(err))
 }
 
 // distributed reports whether a batch failed because openBatchSQL found Citus.

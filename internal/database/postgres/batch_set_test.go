@@ -35,7 +35,7 @@ func (r *batchRig) startAttempts(attempts ...*guard.Attempt) (outcomes []chan st
 			} else {
 				result, err = attempt.Store(r.t.Context(), r.queue.For(attempt.Key), guard.Response{Status: 201, Body: []byte(attempt.Key)})
 			}
-			outcome <- fmt.Sprint(result.Outcome, guard.SQLState(err), string(result.Response.Body))
+			outcome <- fmt.Sprint(result.Outcome, postgres.SQLState(err), string(result.Response.Body))
 		}
 	}
 	return outcomes, r.start(calls...)
@@ -136,7 +136,7 @@ func TestUncommittedKeyFailsOnlyOneBatch(t *testing.T) {
 	<-paused
 	_, err = newAttempt("open").Open(t.Context(), r.queue.For("open"))
 	<-paused
-	require.Equal(t, "55P03", guard.SQLState(err), err)
+	require.Equal(t, "55P03", postgres.SQLState(err), err)
 }
 
 // This test is mainly for the race detector. A call's subject is the key or order that it locks. When a new call has

@@ -136,7 +136,7 @@ func TestBatchMemberFailsAlone(t *testing.T) {
 	r := newBatchRig(t, pgtest.New(t))
 	results := r.claim("a", "b\x00", "c")
 	require.Equal(t, claimed, results[0], "its first run was rolled back")
-	require.Equal(t, "22021", guard.SQLState(results[1].err))
+	require.Equal(t, "22021", postgres.SQLState(results[1].err))
 	require.Equal(t, claimed, results[2])
 	require.Equal(t, 2, r.count(countKeys))
 	require.EqualValues(t, 1, r.Stats().RolledBack)

@@ -134,17 +134,19 @@ func IsUnsent(err error) bool {
 	return pgconn.SafeToRetry(err) && !errors.Is(err, pgconn.ErrConnClosed)
 }
 
-// IsLockTimeout reports whether a call was rolled back because it waited too long for a lock.
-func IsLockTimeout(err error) bool {
-	var reported *pgconn.PgError
-	return errors.As(err, &reported) && reported.Code == "55P03"
+// SQLState is the five-character code of a database error, or empty.
+func SQLState(err error) string {
+	if reported, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return reported.Code
+	}
+	return ""
 }
 
+// IsLockTimeout reports whether a call was rolled back because it waited too long for a lock.
+func IsLockTimeout(err error) bool { return SQLState(err) == "55P03" }
+
 // IsDenied reports whether the role lacks a privilege for the statement.
-func IsDenied(err error) bool {
-	refused, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && refused.Code == "42501"
-}
+func IsDenied(err error) bool { return SQLState(err) == "42501" }
 
 // IsUniqueViolation reports whether err is a violation of the named unique index.
 func IsUniqueViolation(err error, index string) bool {
@@ -158,9 +160,8 @@ func IsRetryable(err error) bool {
 	if _, isUnreadable := errors.AsType[pgx.ScanArgError](err); isUnreadable {
 		return false // The database has responded, and would send the same row again.
 	}
-	var reported *pgconn.PgError
-	var unconnected *pgconn.ConnectError
-	if !errors.As(err, &reported) || errors.As(err, &unconnected) {
+	reported, isReported := errors.AsType[*pgconn.PgError](err)
+	if _, isUnconnected := errors.AsType[*pgconn.ConnectError](err); !isReported || isUnconnected {
 		return err != nil // A refused login is retryable too: a standby may not know the role yet.
 	}
 	switch reported.Code {

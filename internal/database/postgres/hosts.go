@@ -185,8 +185,7 @@ func checkWrites(ctx context.Context, conn *pgconn.PgConn, limit time.Duration) 
 // isLoginRejected reports a wrong password, an unknown database or a missing CONNECT privilege. As in pgx, no other
 // host is tried then.
 func isLoginRejected(err error) bool {
-	reported, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && slices.Contains([]string{"28P01", "3D000", "42501"}, reported.Code)
+	return slices.Contains([]string{"28P01", "3D000", "42501"}, SQLState(err))
 }
 
 // connect opens one connection, and gets past silent addresses if there are others.

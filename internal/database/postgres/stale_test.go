@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/database/postgres"
-	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
 
@@ -66,7 +65,7 @@ func TestCallsThatAMigrationOvertakes(t *testing.T) {
 		}
 		require.NoError(t, tx.Commit(t.Context()))
 		err = <-asked
-		require.Equal(t, test.state, guard.SQLState(err), "%s: %v", name, err)
+		require.Equal(t, test.state, postgres.SQLState(err), "%s: %v", name, err)
 		require.True(t, postgres.IsRetryable(err), "%s: %v", name, err)
 		if prepared != nil {
 			require.NoError(t, ask(), "its connection is not used again")
@@ -82,7 +81,7 @@ func TestRefusedConnectionIsNoFaultOfTheCall(t *testing.T) {
 	require.NoError(t, err)
 	config.Database = "not_here_yet"
 	_, err = pgx.ConnectConfig(t.Context(), config)
-	require.Equal(t, "3D000", guard.SQLState(err), "%v", err)
+	require.Equal(t, "3D000", postgres.SQLState(err), "%v", err)
 	require.True(t, postgres.IsRetryable(err))
 }
 

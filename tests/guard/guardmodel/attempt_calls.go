@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
@@ -92,7 +93,7 @@ func (a *attemptCalls) commitEarly(ctx context.Context) error {
 // end calls the function that ends the attempt. That function may raise pgtest.NotStored to keep the transaction from
 // committing. The outcome is then recorded as "refused".
 func (a *attemptCalls) end(ctx context.Context, e ending) error {
-	if err := a.query(ctx, endStatements, e).Scan(&a.outcome); guard.SQLState(err) == pgtest.NotStored {
+	if err := a.query(ctx, endStatements, e).Scan(&a.outcome); postgres.SQLState(err) == pgtest.NotStored {
 		a.outcome = "refused"
 	} else if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
@@ -81,7 +82,7 @@ func TestClaimGivesUp(t *testing.T) {
 	})
 	claimAndComplete(p.desk, p.owner)
 	p.start()
-	require.Equal(t, pgtest.Contention, guard.SQLState(p.steps.sessions[0].last.err))
+	require.Equal(t, pgtest.Contention, postgres.SQLState(p.steps.sessions[0].last.err))
 }
 
 // paused is a claim that stops at breakpoints, while the test continues on other connections.

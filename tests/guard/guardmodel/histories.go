@@ -179,7 +179,7 @@ func (h *history) transact(ctx context.Context, by client, c call, random *rand.
 		if err == nil {
 			h.add(by, started, transaction{calls: part{c}}, []answer{a})
 		}
-		if guard.SQLState(err) == lockNotAvailable {
+		if postgres.SQLState(err) == lockNotAvailable {
 			return nil
 		}
 		return err
@@ -222,7 +222,7 @@ func (h *history) rejected(ctx context.Context, tx pgx.Tx, level pgx.TxIsoLevel,
 	if rollback := tx.Rollback(ctx); rollback != nil && !errors.Is(rollback, pgx.ErrTxClosed) {
 		return fmt.Errorf("roll back: %w", rollback)
 	}
-	if level != pgx.ReadCommitted && guard.SQLState(err) == serializationFailure || guard.SQLState(err) == lockNotAvailable {
+	if level != pgx.ReadCommitted && postgres.SQLState(err) == serializationFailure || postgres.SQLState(err) == lockNotAvailable {
 		return nil
 	}
 	return err

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 )
 
@@ -312,7 +313,7 @@ func (s *schedule) end(ctx context.Context, i int, rollBack bool) error {
 // fail handles an error in session i's transaction. A serialization failure is allowed under REPEATABLE READ and
 // SERIALIZABLE: the session rolls back and takes no more steps. Any other error is returned.
 func (s *schedule) fail(ctx context.Context, i int, err error) error {
-	if s.level == pgx.ReadCommitted || guard.SQLState(err) != serializationFailure {
+	if s.level == pgx.ReadCommitted || postgres.SQLState(err) != serializationFailure {
 		return err
 	}
 	s.progress[i].begun, s.progress[i].program = false, nil

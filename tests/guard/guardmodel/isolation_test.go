@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 )
 
@@ -25,7 +26,7 @@ func TestSameKeyFailsAtMostOne(t *testing.T) {
 			results := d.waiting(second, pid)
 			d.complete(first, fence, created("first"))
 			require.NoError(t, first.Commit(t.Context()))
-			require.Equal(t, serializationFailure, guard.SQLState((<-results).err))
+			require.Equal(t, serializationFailure, postgres.SQLState((<-results).err))
 			require.NoError(t, second.Rollback(t.Context()))
 
 			retry, _ := d.begin(pgx.TxOptions{IsoLevel: level})
@@ -65,7 +66,7 @@ func TestOldSnapshot(t *testing.T) {
 				d.request.Key = name
 				old, _ := d.begin(pgx.TxOptions{IsoLevel: level})
 				fence := d.claim(d.app).Fence
-				require.Equal(t, serializationFailure, guard.SQLState(call(old, d.holder(fence))), name)
+				require.Equal(t, serializationFailure, postgres.SQLState(call(old, d.holder(fence))), name)
 				require.NoError(t, old.Rollback(t.Context()))
 				require.Equal(t, guard.Conflict, d.claim(d.app).Outcome, name)
 			}
@@ -120,7 +121,7 @@ func TestSerializableReads(t *testing.T) {
 			test.middle(d, middle)
 			require.Equal(t, guard.Claimed, d.key("writer's").claim(writer).Outcome)
 			require.NoError(t, writer.Commit(t.Context()))
-			require.Equal(t, test.state, guard.SQLState(middle.Commit(t.Context())))
+			require.Equal(t, test.state, postgres.SQLState(middle.Commit(t.Context())))
 			require.NoError(t, reader.Commit(t.Context()))
 
 			if test.state == "" {

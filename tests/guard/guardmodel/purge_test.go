@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 )
 
@@ -196,7 +197,7 @@ func TestPurgeCommitsBatches(t *testing.T) {
 
 	tx, _ := d.begin(pgx.TxOptions{})
 	_, err = tx.Exec(t.Context(), `CALL guard.purge()`)
-	require.Equal(t, "2D000", guard.SQLState(err), "%v", err)
+	require.Equal(t, "2D000", postgres.SQLState(err), "%v", err)
 }
 
 // A purge pauses after each batch, for a multiple of the time that the batch took. This test makes one batch slow by

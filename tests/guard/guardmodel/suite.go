@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 )
@@ -367,7 +368,7 @@ func lockTimeout(d desk) {
 	_, err := second.Exec(d.Context(), `SET LOCAL lock_timeout = '20ms'`)
 	require.NoError(d, err)
 	_, err = guard.Claim(d.Context(), second, d.request, time.Hour, 24*time.Hour)
-	require.Equal(d, "55P03", guard.SQLState(err), "%v", err)
+	require.Equal(d, "55P03", postgres.SQLState(err), "%v", err)
 	require.NoError(d, second.Rollback(d.Context()))
 	require.Equal(d, guard.Completed, d.complete(first, fence, created("first")).Outcome)
 	require.NoError(d, first.Commit(d.Context()))
@@ -439,7 +440,7 @@ func badArguments(d desk) {
 		pgtest.InvalidTTL:         claim(func(*guard.Request) {}, time.Hour, time.Minute),
 		pgtest.InvalidStatus:      completeErr,
 	} {
-		require.Equal(d, state, guard.SQLState(err), "%v", err)
+		require.Equal(d, state, postgres.SQLState(err), "%v", err)
 	}
 }
 
