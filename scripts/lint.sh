@@ -36,8 +36,9 @@ types() {
         found="$found, \"$packages/@types/*\", \"$packages/*\""
     done
     cat >"$work/tsconfig.json" <<END
-{ "compilerOptions": { "allowJs": true, "checkJs": true, "noEmit": true, "skipLibCheck": true, "target": "es2022",
-    "moduleResolution": "node", "typeRoots": ["$modules/@types"], "paths": { "payonce": ["$PWD/clients/node/lib/types.d.ts"], "*": [$found] }, $options },
+{ "compilerOptions": { "allowJs": true, "checkJs": true, "noEmit": true, "skipLibCheck": true, "target": "es2025",
+    "strict": false, "module": "preserve", "typeRoots": ["$modules/@types"],
+    "paths": { "payonce": ["$PWD/clients/node/lib/types.d.ts"], "*": [$found] }, $options },
   "files": [$(printf '"%s",' "$@" | sed 's/,$//')] }
 END
     "$modules/.bin/tsc" --project "$work/tsconfig.json"
@@ -47,10 +48,11 @@ echo "JavaScript: tsc"
 echo 'interface Element { dataset: DOMStringMap }' >"$work/page.d.ts"
 mapfile -t browser < <(files 'internal/console/*.js' 'examples/checkout/*.js' | sed "s|^|$PWD/|")
 mapfile -t node < <(files 'examples/*.js' ':!examples/checkout' ':!examples/browser/pay.js' | sed "s|^|$PWD/|")
-types '"types": [], "lib": ["es2022", "dom", "dom.iterable"]' "$work/page.d.ts" "${browser[@]}"
+types '"types": [], "lib": ["es2022", "dom"]' "$work/page.d.ts" "${browser[@]}"
 types '"types": [], "lib": ["es2022", "dom"]' "$PWD/examples/browser/pay.js"
-types '"types": ["node"], "module": "commonjs"' "${node[@]}"
-types '"types": ["node"], "module": "es2022", "allowSyntheticDefaultImports": true, "lib": ["es2022", "dom"]' \
+types '"types": ["node"]' "${node[@]}"
+echo "declare module '*.css'" >"$work/styles.d.ts"
+types '"types": ["node"], "lib": ["es2025", "dom"]' "$work/styles.d.ts" \
     "$PWD"/docs/site/*.js "$PWD"/docs/site/theme/*.js
 
 echo "The benchmark's apps"

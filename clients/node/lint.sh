@@ -14,5 +14,5 @@ cp -R clients/node "$work"
 cp tests/packages/conformance/types.mts "$work/node"
 cd "$work/node"
 # Drizzle's declarations import drivers that are not installed, so libraries are not checked there.
-tsc --strict --noEmit --module nodenext --target es2022 --types node --skipLibCheck types.mts
-tsc --strict --noEmit --module nodenext --target es2022 --types node --allowJs --checkJs --resolveJsonModule --lib es2022 lib/*.js
+tsc --strict --noEmit --module nodenext --target es2025 --types node --skipLibCheck types.mts
+tsc --strict --noEmit --module nodenext --target es2025 --types node --allowJs --checkJs --lib es2025 lib/*.js

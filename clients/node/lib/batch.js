@@ -6,7 +6,7 @@
 /** @typedef {{ name: string, dataTypeID: number }[]} Columns */
 /** @typedef {Map<string, Columns>} Prepared The statements that a connection has prepared, by name. */
 
-const { createHash } = require('node:crypto')
+const { hash } = require('node:crypto')
 const { types } = require('pg')
 const { createBatchQuery, hasProtocol } = require('./private')
 
@@ -14,7 +14,7 @@ const { createBatchQuery, hasProtocol } = require('./private')
  * Names a prepared statement after a hash of its text, because guards with different schemas may share a pool.
  * @type {(text: string) => Statement}
  */
-const nameStatement = (text) => ({ text, name: `payonce_${createHash('sha256').update(text).digest('hex').slice(0, 16)}_step` })
+const nameStatement = (text) => ({ text, name: `payonce_${hash('sha256', text).slice(0, 16)}_step` })
 
 /** @type {(value: unknown) => Buffer | string | null} */
 const encodeValue = (value) => value === null || Buffer.isBuffer(value) ? value : String(value)

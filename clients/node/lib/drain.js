@@ -66,8 +66,7 @@ async function holdOpen (clients, lifetime) {
     if (!busy.mayReopen) throw describeClosing()
     await withDeadline(Promise.allSettled([busy.closing]).then(() => nextTurn()), deadline, describeClosing)
   }
-  let end = () => {}
-  const ended = new Promise((resolve) => { end = () => resolve(null) })
+  const { promise: ended, resolve: end } = /** @type {PromiseWithResolvers<void>} */ (Promise.withResolvers())
   for (const drain of clients) drain.add(ended, performance.now() + lifetime)
   return end
 }

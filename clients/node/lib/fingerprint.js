@@ -8,8 +8,7 @@ const { canonicalize, serialize } = require('./json')
 const { callOption } = require('./request')
 
 /** @type {(data: string | NodeJS.ArrayBufferView) => Buffer} */
-const hash = (data) => crypto.hash?.('sha256', data, 'buffer') ?? // faster, but only since Node.js 20.12
-  crypto.createHash('sha256').update(data).digest()
+const hash = (data) => crypto.hash('sha256', data, 'buffer')
 
 /**
  * Returns the body without its multipart boundary, which changes on a retry. Returns null if the request is not multipart.

@@ -1,7 +1,7 @@
 'use strict'
 // What lets an application trace a key to its provider: the note, the references, and the log line about a doubt.
 
-const { createHash } = require('node:crypto')
+const { hash } = require('node:crypto')
 const { serializeResult } = require('./json')
 
 const NOTE_LIMIT = 2048
@@ -36,7 +36,7 @@ const bindReference = (downstreamKey) => (step) => {
     throw new TypeError('step must be non-empty text')
   }
   if (!downstreamKey) throw new TypeError('this key is not stored, so it has no references')
-  const digest = createHash('sha256').update(`${downstreamKey}:${step}`).digest()
+  const digest = hash('sha256', `${downstreamKey}:${step}`, 'buffer')
   return Array.from(digest.subarray(0, 20), (byte) => ALPHABET[byte % 32]).join('')
 }
 

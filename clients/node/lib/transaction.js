@@ -66,11 +66,10 @@ class TransactionEndedError extends Error {
 }
 
 /**
- * Runs work outside the guard's transaction. It avoids storage.run when no transaction is active, because the first storage.run turns on
- * Node's promise hooks, which slow the whole application down.
+ * Runs work outside the guard's transaction.
  * @type {<T>(work: () => T) => T}
  */
-const outsideTransaction = (work) => storage.getStore() ? storage.run(undefined, work) : work()
+const outsideTransaction = (work) => storage.run(undefined, work)
 
 /**
  * The public version of outsideTransaction. It also counts unfinished work, so that the guard can detect a handler that is
@@ -144,10 +143,8 @@ class Transaction {
   /** @type {Error | undefined} Why the transaction must not commit. */
   #spoiled
   #onIdle = () => {}
-  /** @type {(final: boolean) => void} */
-  #settle = () => {}
-  /** @type {Promise<boolean>} */
-  #final = new Promise((resolve) => { this.#settle = resolve })
+  /** @type {PromiseWithResolvers<boolean>} */
+  #final = Promise.withResolvers()
 
   /** @param {Session} session @param {object | null} client The application's client, whose calls join this transaction. */
   constructor (session, client) {
@@ -192,7 +189,7 @@ class Transaction {
 
   /** @param {boolean} final The handler will not run again for this key. */
   settle (final) {
-    this.#settle(final)
+    this.#final.resolve(final)
   }
 
   /**
@@ -200,7 +197,7 @@ class Transaction {
    * call runs outside the transaction. If not, this throws, because a retry may run the handler again and repeat the call.
    */
   async admitLateCall () {
-    if (!await this.#final) throw this.#refuse()
+    if (!await this.#final.promise) throw this.#refuse()
   }
 
   /** Returns the error for a call that came too late. */
@@ -241,9 +238,7 @@ class Transaction {
     const nested = { parent, calls: storage.getStore()?.calls ?? [], savepoint: null, mixed: false, isNew: true, siblings: [] }
     const current = this.#findSibling(nested)
     if (!current) return [nested, this.#openNested(nested, modes)]
-    /** @type {(begun: Promise<unknown>) => void} */
-    let start = () => {}
-    const begun = new Promise((resolve) => { start = resolve })
+    const { promise: begun, resolve: start } = Promise.withResolvers()
     nested.turn = new Promise((resolve) => this.#queueSiblings(current, [() => {
       nested.turn = undefined
       start(this.ended ? Promise.reject(this.#refuse()) : this.#openNested(nested, modes))

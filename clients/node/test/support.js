@@ -48,8 +48,8 @@ async function waitUntil (isDone) {
 
 /** Returns a promise with a method that resolves it. */
 function createGate () {
-  let open
-  return Object.assign(new Promise((resolve) => { open = resolve }), { open })
+  const { promise, resolve: open } = Promise.withResolvers()
+  return Object.assign(promise, { open })
 }
 
 /**

@@ -8,7 +8,7 @@
 // with the same arguments to resume. Exit codes: 0 paid, 1 refused permanently,
 // 2 result not known yet (after any other error), 64 wrong usage.
 //
-// Needs Node.js 18 or newer.
+// Needs Node.js 26 or newer.
 'use strict';
 
 const { randomUUID } = require('node:crypto');

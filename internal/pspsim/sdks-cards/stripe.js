@@ -11,6 +11,7 @@ const { SIMULATOR, STRIPE_SECRET_KEY, STRIPE_WEBHOOK_SECRET, EVENTS, API_VERSION
 const address = new URL(SIMULATOR)
 const stripe = new Stripe(STRIPE_SECRET_KEY, {
   protocol: 'http', host: address.hostname, port: address.port, maxNetworkRetries: 0, telemetry: false,
+  apiVersion: API_VERSION,
 })
 
 const events = []

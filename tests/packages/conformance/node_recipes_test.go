@@ -74,7 +74,7 @@ func TestNodeTypeORMRecipe(t *testing.T) {
 			p := newLinkedProject(t, "tests/packages/conformance")
 			p.write("migrations/1.ts", p.readBlock(nodeDocs+"setup.md", "// TypeORM"))
 			p.run(`ln -sfn "$MODULES/` + name + `" node_modules/typeorm
-				node_modules/.bin/tsc --strict --skipLibCheck --module nodenext --target es2022 --types node migrations/1.ts`)
+				node_modules/.bin/tsc --strict --skipLibCheck --module nodenext --target es2025 --types node migrations/1.ts`)
 			for file, options := range map[string]string{"postgres.js": "type: 'postgres', url: process.env.DATABASE_URL", "sqlite.js": "type: 'better-sqlite3', database: 'test.db'"} {
 				p.write(file, `module.exports = new (require('typeorm').DataSource)({ migrations: ['migrations/*.js'], `+options+` })`)
 			}

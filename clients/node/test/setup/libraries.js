@@ -4,7 +4,7 @@
 const { execFileSync } = require('node:child_process')
 const { createHash } = require('node:crypto')
 const { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } = require('node:fs')
-const { dirname, join, resolve } = require('node:path')
+const { join, resolve } = require('node:path')
 
 const ROOT = resolve(__dirname, '../../../..')
 
@@ -16,15 +16,6 @@ const run = (program, args, options) => execFileSync(program, args, { encoding: 
  * @type {(folder: string) => string}
  */
 const installModules = (folder) => run(join(ROOT, 'scripts/npm-packages.sh'), [folder])
-
-/**
- * Returns the folder of the Node.js that runs the tests. SQLite's driver crashes before Node.js 22, so an older
- * Node.js is replaced with the one that installs the libraries.
- */
-function findNodeFolder () {
-  if (parseInt(process.versions.node) >= 22) return dirname(process.execPath)
-  return join(run(join(ROOT, 'scripts/conda-packages.sh'), [join(ROOT, 'scripts/node')]), 'bin')
-}
 
 /** @type {(folder: string, schema: string, prisma: string, modules: string) => void} */
 function generateClient (folder, schema, prisma, modules) {
@@ -65,4 +56,4 @@ function generateClients (prisma, modules) {
   return folder
 }
 
-module.exports = { findNodeFolder, generateClients, installModules }
+module.exports = { generateClients, installModules }

@@ -7,7 +7,7 @@ const { randomUUID } = require('node:crypto')
 const { once } = require('node:events')
 const { readFileSync, readdirSync } = require('node:fs')
 const { delimiter, join, resolve } = require('node:path')
-const { findNodeFolder, generateClients, installModules } = require('./libraries')
+const { generateClients, installModules } = require('./libraries')
 
 const TESTS = resolve(__dirname, '..')
 const NO_SERVER = `Set PAYONCE_TEST_DATABASE_URL to a superuser's URL on a disposable PostgreSQL server. For example:
@@ -15,11 +15,11 @@ const NO_SERVER = `Set PAYONCE_TEST_DATABASE_URL to a superuser's URL on a dispo
   export PAYONCE_TEST_DATABASE_URL=postgres://postgres:test@127.0.0.1:5433/postgres
 These tests need no database: npm test -- test/unit/*.test.js`
 
-/** @type {(node: string, args: string[], env?: Record<string, string>) => Promise<void>} */
-async function runTests (node, args, env) {
+/** @type {(args: string[], env?: Record<string, string>) => Promise<void>} */
+async function runTests (args, env) {
   // Files run one at a time, because some tests change the server's settings or count its locks.
-  const options = ['--test', '--test-concurrency=1', '--test-reporter=spec', '--test-timeout=900000']
-  const child = spawn(node, [...options, ...args], { stdio: 'inherit', env: { ...process.env, ...env } })
+  const options = ['--test', '--test-concurrency=1', '--test-timeout=900000']
+  const child = spawn(process.execPath, [...options, ...args], { stdio: 'inherit', env: { ...process.env, ...env } })
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill(signal))
   process.exitCode = (await once(child, 'exit'))[0] ?? 1
 }
@@ -52,7 +52,7 @@ async function main () {
   const found = readdirSync(TESTS, { recursive: true }).filter((file) => /\.test\.[cm]?js$/.test(file))
   const files = named.length > 0 ? named.map((file) => resolve(file)) : found.map((file) => join(TESTS, file))
   const args = [...options, ...files]
-  if (files.every((file) => file.startsWith(join(TESTS, 'unit/')))) return runTests(process.execPath, args)
+  if (files.every((file) => file.startsWith(join(TESTS, 'unit/')))) return runTests(args)
 
   // PAYONCE_TEST_PRISMA names a folder whose package-lock.json has another version of Prisma.
   const { PAYONCE_TEST_DATABASE_URL: server, PAYONCE_TEST_PRISMA: otherPrisma } = process.env
@@ -62,10 +62,8 @@ async function main () {
   const extras = installModules(join(__dirname, 'extras'))
   const fastify = installModules(resolve(TESTS, '../../../tests/packages/conformance/frameworks/fastify'))
   const NODE_PATH = [generateClients(prisma, modules), prisma, modules, extras, fastify].join(delimiter)
-  const folder = findNodeFolder()
-  const PATH = folder + delimiter + process.env.PATH
   await withDatabase(server, modules, (DATABASE_URL) =>
-    runTests(join(folder, 'node'), args, { DATABASE_URL, NODE_PATH, PATH, PAYONCE_TEST_MODULES: modules }))
+    runTests(args, { DATABASE_URL, NODE_PATH, PAYONCE_TEST_MODULES: modules }))
 }
 
 main().catch((error) => {

@@ -50,7 +50,6 @@ async function findPool (base) {
     if (!hasLooked) throw error
   } finally {
     prototype.startTransaction = startTransaction
-    probe.disable()
   }
   if (typeof pool?.totalCount !== 'number') throw describeUnsupportedPrisma("its adapter's pool")
   return pool
