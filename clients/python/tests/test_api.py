@@ -2,12 +2,14 @@
 
 import asyncio
 import functools
+import sys
+import unittest
 import uuid
 from collections.abc import Iterator
 from contextlib import suppress
 from contextvars import Context, ContextVar
 from threading import get_ident
-from typing import Any
+from typing import Annotated, Any
 from unittest.mock import AsyncMock, patch
 
 import asyncpg
@@ -347,6 +349,18 @@ class APITest(AppTest):
     async def test_annotations_for_a_type_checker(self) -> None:
         @self.route()
         async def pay(claim: "Claim", user: "User" = Depends(lambda: 1)) -> "Receipt":  # noqa: F821
+            return [user, claim.key]
+
+        await self.expect("201", "201 replay")
+
+    @unittest.skipIf(sys.version_info < (3, 14), "Debian's Python evaluates annotations at once")
+    async def test_deferred_annotations_for_a_type_checker(self) -> None:
+        def get_user() -> int:
+            return 7
+
+        @self.route()
+        async def pay(claim: Claim, user: Annotated[User, Depends(get_user)]) -> Receipt:  # noqa: F821
+            self.assertEqual(user, 7)
             return [user, claim.key]
 
         await self.expect("201", "201 replay")

@@ -7,9 +7,10 @@ import json
 import pickle
 import subprocess
 import sys
+import unittest
 import uuid
 from collections.abc import Iterator
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Any
 from unittest.mock import Mock
@@ -48,6 +49,13 @@ class JobTest(AppTest):
         value = {1: (Decimal("1.10"), date(2026, 1, 2))}
         self.assertEqual([self.run_job(lambda claim: value) for _ in "12"], [({"1": ["1.10", "2026-01-02"]}, b) for b in (False, True)])
 
+    @unittest.skipIf(sys.version_info < (3, 14), "Debian's Python evaluates annotations at once")
+    def test_deferred_annotations_for_a_type_checker(self) -> None:
+        def work(claim: Claim) -> Receipt:  # noqa: F821
+            return 1
+
+        self.assertEqual([self.run_job(work), self.run_job(work)], [(1, False), (1, True)])
+
     def test_arguments_have_one_form(self) -> None:
         self.run_job(lambda claim: 1, {"b": [1.0, 1e16, 2**63 + 1], "\uff00": Decimal("5.00"), "😀": None})
         form = '{"b":[1,10000000000000000,9223372036854775809],"😀":null,"\uff00":"5"}'
@@ -83,7 +91,7 @@ class JobTest(AppTest):
         self.assertEqual((run.call_count, count_keys(self.key)), (0, 0))
 
     def test_amounts_and_instants_are_compared_by_value(self) -> None:
-        instant = datetime(2026, 1, 1, tzinfo=timezone.utc)
+        instant = datetime(2026, 1, 1, tzinfo=UTC)
         self.assertEqual(self.run_job(lambda claim: instant, [Decimal("10.00"), instant]), ("2026-01-01T00:00:00+00:00", False))
         self.assertTrue(self.run_job(Mock(), [Decimal("1E+1"), instant.astimezone(timezone(timedelta(hours=8)))])[1])
         self.assertRaises(payonce.MismatchError, self.run_job, Mock(), [Decimal("1"), instant])
