@@ -1,7 +1,7 @@
 """Advances an order. The routes, the webhooks and the sweep all call advance_order, and nothing else changes one."""
 
 import logging
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 
 from models import Mail, Order, Product
 from providers import PROVIDERS, ProviderError, TradeState
@@ -18,7 +18,7 @@ def advance_order(db: Session, order: Order) -> None:
         return
     db.commit()  # Free the connection while the provider responds.
     # Read the clock first: "unpaid" is final only if the query began after the buyer's last chance to pay.
-    asked_at = datetime.now(timezone.utc)
+    asked_at = datetime.now(UTC)
     is_overdue = asked_at > order.expires_at + GRACE
     trade = ask_provider(order, should_close=is_overdue)
 

@@ -3,7 +3,7 @@
 import json
 import os
 from collections.abc import Callable
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 from decimal import Decimal
 from typing import Any, Literal
 
@@ -71,7 +71,7 @@ class AlipayRedirect:
             # No call can close an unused link. Without this absolute time, it could be paid for 15 days.
             "time_expire": format_alipay_time(order.expires_at),
         }
-        now = format_alipay_time(datetime.now(timezone.utc))  # the library would use this machine's time zone
+        now = format_alipay_time(datetime.now(UTC))  # the library would use this machine's time zone
         return f"{alipay._gateway}?{alipay.client_api('alipay.trade.page.pay', terms, timestamp=now)}"
 
     def query(self, order: Order) -> TradeState:

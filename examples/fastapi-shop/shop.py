@@ -2,7 +2,7 @@
 
 import logging
 import uuid
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta
 from typing import Annotated, Literal
 
 import payonce
@@ -72,7 +72,7 @@ def create_order(
     price = db.scalar(reserve.returning(Product.price))
     if price is None:
         raise HTTPException(400, "This product is not in stock.")
-    now = datetime.now(timezone.utc)
+    now = datetime.now(UTC)
     order = Order(uuid.uuid4().hex, customer_id, sku, price, provider, expires_at=now + TIME_TO_PAY, check_at=now)
     db.add(order)
     return order
@@ -90,7 +90,7 @@ def start_payment(order: OwnOrder, db: Database) -> dict[str, str]:
     advance_order(db, order)
     if order.status != "pending":
         raise HTTPException(409, f"This order is {order.status}.")
-    if order.expires_at - datetime.now(timezone.utc) < MIN_TIME_LEFT:
+    if order.expires_at - datetime.now(UTC) < MIN_TIME_LEFT:
         raise HTTPException(409, "It is too late to start a payment for this order.")
     return {"url": PROVIDERS[order.provider].create_url(order)}
 

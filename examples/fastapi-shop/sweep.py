@@ -2,7 +2,7 @@
 
 import logging
 import sys
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from models import Order, sessions
 from orders import advance_order
@@ -12,7 +12,7 @@ from sqlalchemy import select
 def sweep_orders() -> int:
     """Returns how many orders failed. The next sweep tries them again."""
     with sessions() as db:
-        now = datetime.now(timezone.utc)
+        now = datetime.now(UTC)
         due = db.scalars(select(Order.id).where(Order.check_at <= now).order_by(Order.check_at)).all()
     failures = 0
     for order_id in due:

@@ -52,7 +52,7 @@ def limit_time(get_response: Callable[[HttpRequest], Any]) -> Any:
     async def call(request: HttpRequest) -> Any:
         try:
             return await asyncio.wait_for(get_response(request), 0.5)
-        except asyncio.TimeoutError:
+        except TimeoutError:
             released.set()
             return HttpResponse(status=504)
 

@@ -393,7 +393,7 @@ class TimeoutTest(MiddlewareCase):
         self.app.middleware("http")(self.build_middleware(commit))
         names = {"app": self.app, "payonce": payonce, "Request": Request}
         exec(recipe, names)
-        names["asyncio"] = SimpleNamespace(wait_for=wait_for, TimeoutError=asyncio.TimeoutError)
+        names["asyncio"] = SimpleNamespace(wait_for=wait_for)
 
         @self.route(**options)
         def order(request: Request, claim: payonce.Claim) -> None:

@@ -1,6 +1,6 @@
 """A handler's view of its idempotency key."""
 
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 from .._core.notes import derive_reference
@@ -24,7 +24,7 @@ class Claim:
     def __init__(self, recovered: bool) -> None:
         self.recovered = recovered
         """True if an earlier attempt may have done the work. Check whether it did before you repeat the work."""
-        self.first_attempt_at = datetime.now(timezone.utc)
+        self.first_attempt_at = datetime.now(UTC)
         """When the first attempt claimed the key. A provider remembers its idempotency keys only for a time."""
         self.released = False
         self.abandoned = False

@@ -7,7 +7,7 @@ import re
 import sys
 from collections.abc import Callable, Mapping
 from contextlib import suppress
-from datetime import date, datetime, time, timezone
+from datetime import UTC, date, datetime, time
 from decimal import Decimal
 from typing import Any, NoReturn
 from uuid import UUID
@@ -118,7 +118,7 @@ def _normalize(value: object) -> str:
     if isinstance(value, Decimal):
         whole, _, fraction = format(value if value.is_finite() else _refuse(), "f").partition(".")
         return f"{whole}.{fraction.rstrip('0')}".removesuffix(".")
-    return write_as_text(value.astimezone(timezone.utc) if isinstance(value, datetime) and value.tzinfo else value)
+    return write_as_text(value.astimezone(UTC) if isinstance(value, datetime) and value.tzinfo else value)
 
 
 def write_as_text(value: object) -> str:

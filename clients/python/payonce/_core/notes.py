@@ -3,7 +3,7 @@
 import hashlib
 import json
 from collections.abc import Mapping
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from .errors import log
 from .fingerprint import write_as_text
@@ -48,4 +48,4 @@ def derive_reference(downstream_key: str, step: str) -> str:
 
 
 def read_time(seconds: float) -> datetime:
-    return datetime.fromtimestamp(float(seconds), timezone.utc)  # the application's adapters may load a Decimal
+    return datetime.fromtimestamp(float(seconds), UTC)  # the application's adapters may load a Decimal

@@ -66,8 +66,7 @@ def watch_task() -> Callable[[], bool]:
 
     From anyio 4.17 on, a cancelled task goes on waiting for its worker thread, so the thread has to ask.
     """
-    task = asyncio.current_task() if find_loop() else None
-    if not (task and hasattr(task, "cancelling")):  # Python 3.10 does not count
+    if not (task := find_loop() and asyncio.current_task()):
         return lambda: False
     earlier, get_task = task.cancelling(), ref(task)  # the task's context leads back to the caller
     return lambda: (running := get_task()) is not None and running.cancelling() > earlier

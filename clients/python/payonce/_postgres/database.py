@@ -188,9 +188,7 @@ class Database:
         """Raises SetupError if the guard's SQL is missing or too old. Connection errors and timeouts are raised too."""
         installed, needed = 0, CONTRACT["guard_version"]
         try:
-            installed = (await asyncio.wait_for(self._fetch_alone(self.statements["version"]), self.claim_timeout))[0]
-        except asyncio.TimeoutError:
-            raise TimeoutError(f"the database did not respond within {self.claim_timeout:g} s") from None
+            installed = (await Deadline(self.claim_timeout).limit(self._fetch_alone(self.statements["version"])))[0]
         except Exception as error:
             if get_sqlstate(error) == NO_PRIVILEGE:
                 raise SetupError(f"{error}; {CONTRACT['messages']['no_access'].format(schema=self._schema)}") from error

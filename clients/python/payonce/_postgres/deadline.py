@@ -83,4 +83,4 @@ class Deadline:
             timer.cancel()
             del expire  # it refers to itself, and would keep the task and its context until a garbage collection
             for _ in range(cancellations):
-                getattr(task, "uncancel", int)()  # Task.uncancel exists only since Python 3.11
+                task.uncancel()

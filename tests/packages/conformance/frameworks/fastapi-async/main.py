@@ -3,7 +3,7 @@
 import os
 import uuid
 from collections.abc import AsyncIterator
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Annotated
 
 import httpx
@@ -99,7 +99,7 @@ async def buy(order: Order, user: User, db: AsyncSession, claim: payonce.Claim) 
     purchase = Purchase(user_id=user.id, order_id=order.order_id)
     db.add(purchase)
     user.balance -= 10
-    user.last_seen = datetime.now(timezone.utc)
+    user.last_seen = datetime.now(UTC)
     await db.flush()
     await provider.post("/step", params={"order_id": order.order_id})
     if order.then == "decline":

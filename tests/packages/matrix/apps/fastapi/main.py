@@ -74,7 +74,7 @@ async def limit_time(scope: Scope, receive: Receive, send: Send) -> None:
     seconds = scope["type"] == "http" and Request(scope).headers.get("x-timeout")
     try:
         await asyncio.wait_for(app(scope, receive, send), float(seconds) if seconds else None)
-    except asyncio.TimeoutError:
+    except TimeoutError:
         await Response(status_code=504)(scope, receive, send)
 
 
