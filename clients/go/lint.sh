@@ -7,6 +7,4 @@ failed=0
 for module in $(git ls-files 'tests/packages/*/go.mod' 'examples/*/go.mod'); do
     (cd "$(dirname "$module")" && "$root/scripts/golangci-lint.sh" run --allow-parallel-runners ./...) || failed=1
 done
-# clients/go/go.mod ignores the adapter for Echo 5, so vet the adapter from a module that uses it.
-go vet -C tests/packages/conformance/frameworks/go github.com/payonce/payonce/clients/go/guardecho5 || failed=1
 exit $failed

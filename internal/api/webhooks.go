@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 	"github.com/gorilla/mux"
 
 	"github.com/payonce/payonce/internal/httpserver"

@@ -71,7 +71,7 @@ func of(build *debug.BuildInfo, stamp string) Info {
 	return info
 }
 
-// String returns one line, such as "v1.2.3 (commit 0123456789ab of 2026-12-01T10:00:00Z, go1.26.8, linux/amd64)".
+// String returns one line, such as "v1.2.3 (commit 0123456789ab of 2026-12-01T10:00:00Z, go1.27.5, linux/amd64)".
 func (i Info) String() string {
 	var details []string
 	if i.Revision != "" {

@@ -15,8 +15,8 @@ import (
 // restoreConfig returns a configuration that pgxpool.NewWithConfig accepts, and that connects as config does.
 //
 // The Config of a pool or connection from New2 or Connect2 (pgx 5.14) is only a snapshot of that call's arguments,
-// and makes the older constructors panic. This package cannot call the new ones, because it must compile with pgx
-// 5.6. So it parses the connection string again, and copies the exported hooks by their names. If a hook has no
+// and makes the older constructors panic. This package does not name the new ones, because pgx may still change
+// them. So it parses the connection string again, and copies the exported hooks by their names. If a hook has no
 // counterpart, it returns an error, because that hook may be what verifies the server.
 func restoreConfig(config *pgxpool.Config) (*pgxpool.Config, error) {
 	if !isSnapshot(config.ConnConfig) {

@@ -12,7 +12,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"reflect"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -122,7 +121,9 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 	}
 	g.config, config = config, g.prepareForFailover(config) //nolint:contextcheck // its hooks outlive ctx
 	claims := config.Copy()
-	turnOffPings(claims)
+	if claims.ShouldPing == nil { // By default, pgx spends a round trip on a connection that was idle for a second.
+		claims.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
+	}
 	if g.claims, err = pgxpool.NewWithConfig(ctx, claims); err != nil {
 		return nil, err
 	}
@@ -135,14 +136,6 @@ func NewWithConfig(ctx context.Context, config *pgxpool.Config, schema string) (
 		g.transactions.Reset()
 	})
 	return g, nil
-}
-
-// turnOffPings saves a round trip: by default, pgx pings a connection before reusing it if it was idle for a second.
-// The setting is changed through reflection, so that this code also compiles with pgx before 5.7.6, which lacks it.
-func turnOffPings(config *pgxpool.Config) {
-	if field := reflect.ValueOf(config).Elem().FieldByName("ShouldPing"); field.IsValid() && field.IsNil() {
-		field.Set(reflect.MakeFunc(field.Type(), func([]reflect.Value) []reflect.Value { return []reflect.Value{reflect.ValueOf(false)} }))
-	}
 }
 
 // SetClaimTimeout sets how long a request may take to connect and claim its key before it gets 503. The default is 2

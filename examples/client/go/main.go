@@ -29,7 +29,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 	"github.com/google/uuid"
 )
 
@@ -187,7 +187,7 @@ func run() (int, error) {
 func main() {
 	code, err := run()
 	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
+		fmt.Fprintln(os.Stderr, backoff.LastError(err))
 	}
 	os.Exit(code)
 }

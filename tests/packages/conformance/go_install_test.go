@@ -175,13 +175,6 @@ func TestGoRecipes(t *testing.T) {
 	require.NoError(t, err)
 }
 
-// The Go package's go.mod requires the oldest supported version of each dependency. This runs the package's tests with
-// the newer versions that the tutorial apps use.
-func TestGoWithNewestDependencies(t *testing.T) {
-	t.Parallel()
-	runGoTests(t, "frameworks/go", goIntegrationTests)
-}
-
 // This runs the Go package's integration tests with lib/pq. A build overlay adds the import of that driver, and the
 // tests use it whenever it is registered.
 func TestGoWithAnotherDriver(t *testing.T) {

@@ -74,8 +74,7 @@ func checkGoHeaderBytes(t *testing.T, s *target) {
 	}
 }
 
-// The Go package's own tests use the oldest supported version of each framework. Two of them change the server's
-// settings, so they get a server of their own.
+// Two of the Go package's own tests change the server's settings, so they get a server of their own.
 func TestGoPackage(t *testing.T) {
 	t.Parallel()
 	server := "PAYONCE_TEST_DATABASE_URL=" + startServer(t).Empty(t).URL

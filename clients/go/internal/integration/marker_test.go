@@ -288,7 +288,6 @@ func TestSlashRedirects(t *testing.T) {
 		"net/http": func(path string, handler http.HandlerFunc) http.Handler {
 			mux := http.NewServeMux()
 			mux.Handle(path, handler)
-			mux.Handle("/moved", http.RedirectHandler("/orders/", http.StatusTemporaryRedirect))
 			return mux
 		},
 		"Gin": func(path string, handler http.HandlerFunc) http.Handler {
@@ -306,11 +305,7 @@ func TestSlashRedirects(t *testing.T) {
 			f.expect(nil, 1)
 		}
 		run(t, name+"/router", func(f *fixture) {
-			first := "/orders"
-			if name == "net/http" { // Before Go 1.26, its own slash redirect is a 301.
-				first = "/moved"
-			}
-			expect(f, route("/orders/", f.charge), []string{first, "/orders/", "/orders/"}, 307, 201, 201)
+			expect(f, route("/orders/", f.charge), []string{"/orders", "/orders/", "/orders/"}, 307, 201, 201)
 		})
 		run(t, name+"/handler", func(f *fixture) {
 			expect(f, route("/orders", func(w http.ResponseWriter, r *http.Request) {
