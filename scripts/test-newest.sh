@@ -110,7 +110,7 @@ test_go() {
 matrix_go() { run_cells go; }
 
 run_maven() { mvn --batch-mode -Dmaven.repo.local="$usual_maven/repository" "$@"; }
-dependency_plugin=org.apache.maven.plugins:maven-dependency-plugin:3.8.1
+dependency_plugin=org.apache.maven.plugins:maven-dependency-plugin:3.11.0
 
 # find_release GROUP:ARTIFACT prints the newest version that is not a milestone or a candidate.
 find_release() {
@@ -140,10 +140,9 @@ upgrade_java() {
     done
     sed -i "/<dependencyManagement>/{n;s|<dependencies>|&$managed|}" clients/java/{tests,needs}/pom.xml
 
-    # The tests and the matrix's app use Jackson 2, which Spring Boot 4 no longer brings.
+    # The matrix's app uses Jackson 2, which Spring Boot 4 no longer brings.
     local jackson='<groupId>com.fasterxml.jackson.core</groupId><artifactId>jackson-databind</artifactId>'
     sed -i "\|<id>spring</id>|{n;s|<dependencies>|&<dependency>$jackson</dependency>|}" clients/java/needs/pom.xml
-    sed -i "s|^  <dependencies>|&<dependency>$jackson</dependency>|" clients/java/tests/pom.xml
     run_maven --quiet --file clients/java/needs/pom.xml -Dboot.version="$boot" --activate-profiles spring \
         "$dependency_plugin:build-classpath" -Dmdep.outputFile="$work/newest.classpath"
     tr : '\n' <"$work/newest.classpath" | grep -E '/(spring-core|tomcat-embed-core|HikariCP|postgresql)-[^/]*$' |

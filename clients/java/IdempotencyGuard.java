@@ -104,7 +104,7 @@ import java.util.zip.InflaterInputStream;
 import javax.sql.DataSource;
 
 /**
- * Runs a servlet once per idempotency key: a filter for jakarta.servlet 6 and Java 17. Add it after authentication and authorization.
+ * Runs a servlet once per idempotency key: a jakarta.servlet 6 filter. Add it after authentication and authorization.
  *
  * <pre>context.addFilter("idempotency", IdempotencyGuard.scoped(pool, HttpServletRequest::getRemoteUser))</pre>
  *
@@ -267,23 +267,18 @@ public class IdempotencyGuard implements Filter {
         private String write(Object value, int depth) {
             Values.require(depth <= CanonicalJson.MAX_DEPTH, "the arguments are nested too deeply, or contain themselves");
             Values.require(!(value instanceof Set), "the arguments contain a Set, whose order may change; pass a sorted List");
-            if (value == null || value instanceof Boolean) {
-                return String.valueOf(value);
-            }
-            if (value instanceof Number number) {
-                return writeNumber(number);
-            }
-            if (value instanceof Map<?, ?> members) {
-                return members.entrySet().stream().map(member -> writeName(member.getKey()) + ":" + write(member.getValue(), depth + 1))
+            return switch (value) {
+                case null -> "null";
+                case Boolean flag -> flag.toString();
+                case Number number -> writeNumber(number);
+                case Map<?, ?> members -> members.entrySet().stream()
+                    .map(member -> writeName(member.getKey()) + ":" + write(member.getValue(), depth + 1))
                     .collect(Collectors.joining(",", "{", "}"));
-            }
-            if (value instanceof Collection || value.getClass().isArray()) {
-                return listItems(value).stream().map(item -> write(item, depth + 1)).collect(Collectors.joining(",", "[", "]"));
-            }
-            if (value instanceof Record) {
-                return write(listComponents(value), depth);
-            }
-            return isText(value) ? writeName(value) : writeWithLibrary(value);
+                case Object items when items instanceof Collection || items.getClass().isArray() -> listItems(items)
+                    .stream().map(item -> write(item, depth + 1)).collect(Collectors.joining(",", "[", "]"));
+                case Record _ -> write(listComponents(value), depth);
+                default -> isText(value) ? writeName(value) : writeWithLibrary(value);
+            };
         }
 
         /** Encodes a value with the application's library, and throws unless decoding gives an equal value, which proves that nothing was lost. */
@@ -311,8 +306,8 @@ public class IdempotencyGuard implements Filter {
         }
 
         /**
-         * Writes a float or a double with the fewest digits that identify it. Double.toString and Float.toString are not used, because some Java versions
-         * print more digits.
+         * Writes a float or a double with the fewest digits that identify it. Double.toString and Float.toString would
+         * change fingerprints, because they print at least two digits: 4.9E-324 for 5E-324.
          */
         private static String writeNumber(Number number) {
             if (!(number instanceof Double || number instanceof Float)) {
@@ -1832,7 +1827,7 @@ public class IdempotencyGuard implements Filter {
         public boolean open(Guard guard, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
             List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
             if (GuardTesting.isStandInActive()) {
-                String first = keys.isEmpty() ? null : keys.get(0);
+                String first = keys.isEmpty() ? null : keys.getFirst();
                 return start(guard, transaction, new Attempt.Identity(null, first, null, null, null, formatNote()));
             }
             String key = null;
@@ -1844,7 +1839,7 @@ public class IdempotencyGuard implements Filter {
                 if (keys.size() != 1) {
                     return reject(keys.isEmpty() ? "key_missing" : "key_repeated");
                 }
-                key = keySource == null ? unquote(keys.get(0)) : keys.get(0);
+                key = keySource == null ? unquote(keys.getFirst()) : keys.getFirst();
                 if (!KEY.matcher(key).matches()) {
                     return reject("key_invalid");
                 }
@@ -2840,7 +2835,7 @@ public class IdempotencyGuard implements Filter {
             Map<String, List<String>> kept = exchange.outerHeaders();
             Responses.copyHeaders(leaving).forEach((name, values) -> values.stream()
                 .filter(value -> !headers.getOrDefault(name, List.of()).contains(value))
-                .forEach(value -> kept.computeIfAbsent(name, unused -> new ArrayList<>()).add(value)));
+                .forEach(value -> kept.computeIfAbsent(name, _ -> new ArrayList<>()).add(value)));
             // The new body does not pass through the filters that have described the old one.
             List.of("Content-Encoding", "Content-Length", "ETag").forEach(kept::remove);
             Responses.reset(leaving, kept);
@@ -3669,9 +3664,7 @@ public class IdempotencyGuard implements Filter {
         }
 
         static Thread newDaemon(Runnable task) {
-            Thread thread = new Thread(task, "idempotency-guard");
-            thread.setDaemon(true);
-            return thread;
+            return Thread.ofPlatform().name("idempotency-guard").daemon().unstarted(task);
         }
 
         /**
@@ -4750,7 +4743,7 @@ public class IdempotencyGuard implements Filter {
             if (parts.isEmpty() || parts.contains(null) || parts.contains("")) {
                 return "";
             }
-            return parts.size() == 1 ? parts.get(0) : formatArray(parts);
+            return parts.size() == 1 ? parts.getFirst() : formatArray(parts);
         }
 
         static byte[] encodeFingerprint(Object value) {

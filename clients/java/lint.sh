@@ -10,5 +10,5 @@ git ls-files --cached --others --exclude-standard 'clients/*.java' 'tests/packag
     ':!*/Contract.java' |
     xargs java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp "$(cat "$cache/checkstyle.classpath")" \
         com.puppycrawl.tools.checkstyle.Main -c clients/java/checkstyle.xml
-javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -Xlint:all,-classfile,-path -Werror -d "$work" \
+javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -Xlint:all,-classfile,-path -Werror -d "$work" \
     -cp "$(cat "$cache/library.classpath")" clients/java/IdempotencyGuard.java clients/java/*/src/main/java/io/github/payonce/*/*.java

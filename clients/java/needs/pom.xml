@@ -27,7 +27,7 @@
         <dependency>
           <groupId>org.apache.tomcat</groupId>
           <artifactId>tomcat-dbcp</artifactId>
-          <version>10.1.34</version>
+          <version>10.1.63</version>
         </dependency>
         <dependency>
           <groupId>com.zaxxer</groupId>
@@ -102,7 +102,7 @@
         <dependency>
           <groupId>org.springdoc</groupId>
           <artifactId>springdoc-openapi-starter-common</artifactId>
-          <version>2.0.4</version>
+          <version>2.8.17</version>
         </dependency>
         <dependency>
           <groupId>org.junit.jupiter</groupId>
@@ -136,7 +136,7 @@
         <dependency>
           <groupId>com.puppycrawl.tools</groupId>
           <artifactId>checkstyle</artifactId>
-          <version>10.26.1</version>
+          <version>14.6.0</version>
         </dependency>
       </dependencies>
     </profile>

@@ -50,6 +50,10 @@
       <artifactId>junit-platform-launcher</artifactId>
     </dependency>
     <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-databind</artifactId>
+    </dependency>
+    <dependency>
       <groupId>com.h2database</groupId>
       <artifactId>h2</artifactId>
     </dependency>
@@ -68,12 +72,12 @@
     <dependency>
       <groupId>org.mybatis</groupId>
       <artifactId>mybatis</artifactId>
-      <version>3.5.19</version>
+      <version>3.6.0</version>
     </dependency>
     <dependency>
       <groupId>org.mybatis</groupId>
       <artifactId>mybatis-spring</artifactId>
-      <version>3.0.5</version>
+      <version>${mybatis-spring.version}</version>
     </dependency>
     <dependency>
       <groupId>org.springdoc</groupId>
@@ -87,7 +91,6 @@
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <configuration>
-          <proc>none</proc>
           <compilerArgs>
             <arg>-Xlint:all,-classfile,-path,-serial</arg>
             <arg>-Werror</arg>
@@ -123,7 +126,8 @@
       </activation>
       <properties>
         <boot.version>4.2.1</boot.version>
-        <springdoc.version>3.0.3</springdoc.version>
+        <springdoc.version>3.4.0</springdoc.version>
+        <mybatis-spring.version>4.1.0</mybatis-spring.version>
         <other.boot>boot3</other.boot>
       </properties>
       <dependencies>
@@ -145,7 +149,8 @@
       <id>boot3</id>
       <properties>
         <boot.version>3.5.16</boot.version>
-        <springdoc.version>2.8.14</springdoc.version>
+        <springdoc.version>2.11.0</springdoc.version>
+        <mybatis-spring.version>3.0.6</mybatis-spring.version>
         <other.boot>boot4</other.boot>
       </properties>
     </profile>

@@ -15,7 +15,7 @@ func FindMavenCache(ctx context.Context, root string) (string, error) {
 }
 
 // buildJava builds a Java app. The runtime "java" is the servlet app that uses the single-file IdempotencyGuard.java.
-// The Spring Boot apps are "java/boot4-jpa", "java/boot3-mybatis", "java/boot3.0-jdbc", "java/twin" and "java/late".
+// The Spring Boot apps are "java/boot4-jpa", "java/boot3-mybatis", "java/boot3.4-jdbc", "java/twin" and "java/late".
 func buildJava(ctx context.Context, root, dir, runtime string) ([]string, error) {
 	_, stack, isSpring := strings.Cut(runtime, "/")
 	const suite = "tests/packages/conformance"
@@ -65,7 +65,7 @@ func compileJava(ctx context.Context, root, dir, libraries string, patterns ...s
 	}
 	path := dir + ":" + strings.TrimSpace(string(jars))
 	command := []string{
-		"javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none", "-parameters",
+		"javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-parameters",
 		"-Xlint:all,-classfile,-path,-serial", "-Werror", "-cp", path, "-d", dir,
 	}
 	for _, pattern := range patterns {

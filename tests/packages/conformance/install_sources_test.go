@@ -79,8 +79,8 @@ func TestJavaFromACloneAndReleaseJars(t *testing.T) {
 	boot := p.run(`grep -o 'spring-boot/[^/]*' "` + cache + `/boot4-jpa.classpath" | cut -d / -f 2`)
 	p.write("pom.xml", fmt.Sprintf(springProject, boot, p.readBlock(page, "<dependency>")))
 	// The app is compiled against the installed jars, and runs with those of the release.
-	p.run(`mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.13.0:compile \
-			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath
+	p.run(`mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.16.0:compile \
+			org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath
 		payonce/scripts/dist.sh java; mv payonce/dist .; rm -rf payonce home/.m2/repository/io/github/payonce`)
 	database, err := url.Parse(p.db.URL)
 	require.NoError(t, err)

@@ -21,7 +21,7 @@ import (
 const springProject = `<project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>shop</groupId><artifactId>shop</artifactId><version>1</version>
-  <properties><maven.compiler.release>17</maven.compiler.release><maven.compiler.parameters>true</maven.compiler.parameters></properties>
+  <properties><maven.compiler.release>25</maven.compiler.release><maven.compiler.parameters>true</maven.compiler.parameters></properties>
   <dependencyManagement><dependencies><dependency>
     <groupId>org.springframework.boot</groupId><artifactId>spring-boot-dependencies</artifactId><version>%s</version><type>pom</type><scope>import</scope>
   </dependency></dependencies></dependencyManagement>
@@ -90,8 +90,8 @@ func TestJavaReadme(t *testing.T) {
 	p.run(p.readBlock(page, "CREATE TABLE charges"))
 	p.run(`psql -c 'CREATE TABLE public.bank (id text)' -c 'CREATE TABLE public.baskets (token text, email text)' \
 			-c 'SET client_min_messages = warning; DROP SCHEMA guard CASCADE' "$DATABASE_URL"
-		mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.13.0:compile \
-			org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath`)
+		mvn --quiet -Dmdep.outputFile=classpath org.apache.maven.plugins:maven-compiler-plugin:3.16.0:compile \
+			org.apache.maven.plugins:maven-dependency-plugin:3.11.0:build-classpath`)
 	database, err := url.Parse(p.db.URL)
 	require.NoError(t, err)
 	password, _ := database.User.Password()

@@ -48,7 +48,7 @@ func listJavaTargets() []*target {
 			trips: &tripBudget{newKey: 2, replay: 1, transaction: 3}, // Under REPEATABLE READ, blocking the handler's COMMIT takes its own round trip.
 		},
 		{
-			name: "spring-boot3.0-jdbc", runtime: "java/boot3.0-jdbc", environments: true, tutorial: true, trips: promisedTrips,
+			name: "spring-boot3.4-jdbc", runtime: "java/boot3.4-jdbc", environments: true, tutorial: true, trips: promisedTrips,
 			own: append(slices.Clip(spring), rotation,
 				scenario{"servlet filter", true, checkFilterInSpring},
 				scenario{"wrong routes", true, checkSpringStartup}),

@@ -4,7 +4,7 @@ set -eu
 packages=$1 out=$2
 cache=$(clients/java/install-needs.sh path)
 hikari7=$(tr : '\n' <"$cache/boot4-jpa.classpath" | grep /HikariCP-)
-javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -proc:none -parameters -nowarn -d "$out/classes" \
+javac -J-XX:TieredStopAtLevel=1 -J-XX:+UseSerialGC -parameters -nowarn -d "$out/classes" \
     -cp "$hikari7:$(cat "$cache/library.classpath")" \
     "$packages"/java/*/src/main/java/io/github/payonce/*/*.java "$out"/*.java
 cp -R "$packages/java/spring-boot-starter/src/main/resources/." "$(dirname "$0")/application.properties" "$out/classes"

@@ -51,23 +51,18 @@ record Arguments(Json library) {
     private String write(Object value, int depth) {
         Values.require(depth <= CanonicalJson.MAX_DEPTH, "the arguments are nested too deeply, or contain themselves");
         Values.require(!(value instanceof Set), "the arguments contain a Set, whose order may change; pass a sorted List");
-        if (value == null || value instanceof Boolean) {
-            return String.valueOf(value);
-        }
-        if (value instanceof Number number) {
-            return writeNumber(number);
-        }
-        if (value instanceof Map<?, ?> members) {
-            return members.entrySet().stream().map(member -> writeName(member.getKey()) + ":" + write(member.getValue(), depth + 1))
+        return switch (value) {
+            case null -> "null";
+            case Boolean flag -> flag.toString();
+            case Number number -> writeNumber(number);
+            case Map<?, ?> members -> members.entrySet().stream()
+                .map(member -> writeName(member.getKey()) + ":" + write(member.getValue(), depth + 1))
                 .collect(Collectors.joining(",", "{", "}"));
-        }
-        if (value instanceof Collection || value.getClass().isArray()) {
-            return listItems(value).stream().map(item -> write(item, depth + 1)).collect(Collectors.joining(",", "[", "]"));
-        }
-        if (value instanceof Record) {
-            return write(listComponents(value), depth);
-        }
-        return isText(value) ? writeName(value) : writeWithLibrary(value);
+            case Object items when items instanceof Collection || items.getClass().isArray() -> listItems(items)
+                .stream().map(item -> write(item, depth + 1)).collect(Collectors.joining(",", "[", "]"));
+            case Record _ -> write(listComponents(value), depth);
+            default -> isText(value) ? writeName(value) : writeWithLibrary(value);
+        };
     }
 
     /** Encodes a value with the application's library, and throws unless decoding gives an equal value, which proves that nothing was lost. */
@@ -95,8 +90,8 @@ record Arguments(Json library) {
     }
 
     /**
-     * Writes a float or a double with the fewest digits that identify it. Double.toString and Float.toString are not used, because some Java versions
-     * print more digits.
+     * Writes a float or a double with the fewest digits that identify it. Double.toString and Float.toString would
+     * change fingerprints, because they print at least two digits: 4.9E-324 for 5E-324.
      */
     private static String writeNumber(Number number) {
         if (!(number instanceof Double || number instanceof Float)) {

@@ -92,7 +92,7 @@ public final class Exchange {
     public boolean open(Guard guard, String scope, Supplier<String> keySource, Fingerprint fingerprint, Transaction transaction) {
         List<String> keys = keySource == null ? Collections.list(request.getHeaders("Idempotency-Key")) : listKey(keySource.get());
         if (GuardTesting.isStandInActive()) {
-            String first = keys.isEmpty() ? null : keys.get(0);
+            String first = keys.isEmpty() ? null : keys.getFirst();
             return start(guard, transaction, new Attempt.Identity(null, first, null, null, null, formatNote()));
         }
         String key = null;
@@ -104,7 +104,7 @@ public final class Exchange {
             if (keys.size() != 1) {
                 return reject(keys.isEmpty() ? "key_missing" : "key_repeated");
             }
-            key = keySource == null ? unquote(keys.get(0)) : keys.get(0);
+            key = keySource == null ? unquote(keys.getFirst()) : keys.getFirst();
             if (!KEY.matcher(key).matches()) {
                 return reject("key_invalid");
             }

@@ -60,7 +60,7 @@ final class HeldSuccess {
         Map<String, List<String>> kept = exchange.outerHeaders();
         Responses.copyHeaders(leaving).forEach((name, values) -> values.stream()
             .filter(value -> !headers.getOrDefault(name, List.of()).contains(value))
-            .forEach(value -> kept.computeIfAbsent(name, unused -> new ArrayList<>()).add(value)));
+            .forEach(value -> kept.computeIfAbsent(name, _ -> new ArrayList<>()).add(value)));
         // The new body does not pass through the filters that have described the old one.
         List.of("Content-Encoding", "Content-Length", "ETag").forEach(kept::remove);
         Responses.reset(leaving, kept);

@@ -20,7 +20,7 @@ import java.util.function.Function;
 import javax.sql.DataSource;
 
 /**
- * Runs a servlet once per idempotency key: a filter for jakarta.servlet 6 and Java 17. Add it after authentication and authorization.
+ * Runs a servlet once per idempotency key: a jakarta.servlet 6 filter. Add it after authentication and authorization.
  *
  * <pre>context.addFilter("idempotency", IdempotencyGuard.scoped(pool, HttpServletRequest::getRemoteUser))</pre>
  *

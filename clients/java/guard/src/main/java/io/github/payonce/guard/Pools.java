@@ -78,9 +78,7 @@ final class Pools {
     }
 
     static Thread newDaemon(Runnable task) {
-        Thread thread = new Thread(task, "idempotency-guard");
-        thread.setDaemon(true);
-        return thread;
+        return Thread.ofPlatform().name("idempotency-guard").daemon().unstarted(task);
     }
 
     /**

@@ -51,7 +51,7 @@ public final class Values {
         if (parts.isEmpty() || parts.contains(null) || parts.contains("")) {
             return "";
         }
-        return parts.size() == 1 ? parts.get(0) : formatArray(parts);
+        return parts.size() == 1 ? parts.getFirst() : formatArray(parts);
     }
 
     static byte[] encodeFingerprint(Object value) {

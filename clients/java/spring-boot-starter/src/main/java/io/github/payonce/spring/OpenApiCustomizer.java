@@ -70,7 +70,7 @@ final class OpenApiCustomizer implements GlobalOperationCustomizer, GlobalOpenAp
                 ApiResponses responses = operation.getResponses() == null ? new ApiResponses() : operation.getResponses();
                 responses.replaceAll((status, own) -> status.matches("[234]..|default") ? allowReplay(copy(document, own)) : own);
                 for (int status : List.of(400, 409, 422)) {
-                    addProblems(responses.computeIfAbsent(Integer.toString(status), unused -> new ApiResponse()), status);
+                    addProblems(responses.computeIfAbsent(Integer.toString(status), _ -> new ApiResponse()), status);
                 }
                 operation.setResponses(responses);
             }

@@ -118,7 +118,7 @@ class SpringTransaction implements Transaction {
         brief.setPropagationBehavior(definition.getPropagationBehavior());
         brief.setReadOnly(hasSession());
         try {
-            return brief.execute(unused -> new JdbcTemplate(dataSource).execute((Connection db) -> {
+            return brief.execute(_ -> new JdbcTemplate(dataSource).execute((Connection db) -> {
                 check(db);
                 // JdbcTemplate's proxy never reports that it is closed, which would hide why a query has failed.
                 return query.read(db instanceof ConnectionProxy proxy ? proxy.getTargetConnection() : db);

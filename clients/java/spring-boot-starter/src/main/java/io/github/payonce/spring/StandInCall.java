@@ -10,14 +10,14 @@ import org.springframework.web.servlet.HandlerMapping;
 
 /** Runs a guarded method in a test that bypasses the handler adapter: a {@code @WebMvcTest}, MockMvc's standaloneSetup, or a direct call. */
 final class StandInCall {
-    private static final ThreadLocal<Claim> RUNNING = new ThreadLocal<>();
+    private static final ScopedValue<Claim> RUNNING = ScopedValue.newInstance();
 
     private StandInCall() {
     }
 
     /** Runs the method with a fake claim. {@code route} is null in a {@code @WebMvcTest}, which has no transactions. */
     static Object invoke(MethodInvocation invocation, GuardedRoute route) throws Throwable {
-        if (RUNNING.get() != null) {
+        if (RUNNING.isBound()) {
             return invocation.proceed(); // One guarded method calls another, under the same claim.
         }
         ServletRequestAttributes current = RequestContextHolder.getRequestAttributes() instanceof ServletRequestAttributes found ? found : null;
@@ -27,22 +27,20 @@ final class StandInCall {
                 transaction == null ? null : transaction.begin(null));
             boolean isHandler = current != null && current.getRequest().getAttribute(HandlerMapping.BEST_MATCHING_HANDLER_ATTRIBUTE) != null;
             Claim claim = passClaim(invocation, standIn, !isHandler);
-            RUNNING.set(claim);
             if (current != null) {
                 current.getRequest().setAttribute(Claim.class.getName(), claim);
             }
             if (transaction == null) {
-                return invocation.proceed();
+                return ScopedValue.where(RUNNING, claim).call(invocation::proceed);
             }
             transaction.attach(claim);
-            Object result = invocation.proceed();
+            Object result = ScopedValue.where(RUNNING, claim).call(invocation::proceed);
             if (GuardTesting.readDeclaredResult(claim) == null && !(result instanceof ResponseEntity<?> entity && entity.getStatusCode().isError())) {
                 transaction.flush();
                 transaction.commit();
             }
             return result;
         } finally {
-            RUNNING.remove();
             if (transaction != null) {
                 transaction.close();
             }

@@ -25,9 +25,7 @@ final class WritableHostProbe {
     /** Probes in the background, on a connection beside the pool, which may be full. */
     void start(HikariDataSource pool) {
         if (probed.add(pool)) {
-            Thread thread = new Thread(() -> probe(pool), "payonce-probe");
-            thread.setDaemon(true);
-            thread.start();
+            Thread.ofPlatform().name("payonce-probe").daemon().start(() -> probe(pool));
         }
     }
 
