@@ -41,8 +41,8 @@ class Capture {
   #ended = false
   #aborted = false
   #closing = false
-  /** @type {(response: Captured | null) => void} */
-  #resolve = () => {}
+  /** @type {PromiseWithResolvers<Captured | null>} */
+  #result = Promise.withResolvers()
 
   /**
    * @param {Response} res @param {() => void} onEnd Called synchronously when the response is complete.
@@ -55,8 +55,7 @@ class Capture {
     this.#outlet = outlet
     this.#original = { write, end, writeHead, flushHeaders: res.flushHeaders, destroy: res.destroy }
     this.initialHead = readHead(res)
-    /** @type {Promise<Captured | null>} Resolves to null if the sender aborted the response. */
-    this.response = new Promise((resolve) => { this.#resolve = resolve })
+    this.response = this.#result.promise // resolves to null if the sender aborted the response
     this.releaseSocket = keepOpen(res.req, (error) => {
       // Express destroys the socket when a handler fails after sending its headers, so treat that as an aborted response.
       // But at the exit, a handler may have failed after its complete response, on which middleware is still working.
@@ -101,14 +100,14 @@ class Capture {
     this.#write(...args)
     this.#ended = true
     this.#onEnd()
-    this.#resolve({ ...this.#head ?? readHead(this.#res), body: Buffer.concat(this.#parts) })
+    this.#result.resolve({ ...this.#head ?? readHead(this.#res), body: Buffer.concat(this.#parts) })
     return this.#res
   }
 
   /** Gives up on a response that has not ended. */
   abort () {
     this.#aborted = true
-    this.#resolve(null)
+    this.#result.resolve(null)
     return this.#res
   }
 

@@ -8,6 +8,7 @@ const MAX_DIGITS = 15 // the number of significant digits that every IEEE double
 const LEAST_NORMAL = 2 ** -1022
 const DAMAGED = /[\p{Surrogate}\uFFFD]/u
 const NUMBER = /-?([\d.]+)(?:e[+-]?\d+)?/iy
+const STRING = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g
 
 /** @type {(value: unknown) => string} */
 const nameType = (value) => Object.prototype.toString.call(value).slice('[object '.length, -1)
@@ -82,6 +83,14 @@ function serialize (value, depth = 0) {
   return `{${names.map((name) => `${JSON.stringify(name)}:${serialize(value[name], depth + 1)}`).join(',')}}`
 }
 
+/** @param {string} text JSON.parse in Node.js 26.10 can misread a name with an escape, so it gets no such names. */
+function parse (text) {
+  const plain = !text.includes('\\') ? text
+    : text.replace(STRING, (all, name, colon) => colon ? `"${encodeURIComponent(JSON.parse(name))}"${colon}` : all)
+  return JSON.parse(plain, plain === text ? undefined : (_, value) => nameType(value) !== 'Object' ? value
+    : Object.fromEntries(Object.entries(value).map(([name, item]) => [decodeURIComponent(name), item])))
+}
+
 /**
  * Returns the canonical form of a JSON body, or null if some parser might round or drop part of it (RFC 7493). Without that check, two
  * requests with different amounts could get the same canonical form.
@@ -91,7 +100,7 @@ function canonicalize (body) {
   if (!isUtf8(body)) return null
   const text = body.toString()
   try {
-    return isExact(text) ? serialize(JSON.parse(text)) : null
+    return isExact(text) ? serialize(parse(text)) : null
   } catch {
     return null // a syntax error
   }

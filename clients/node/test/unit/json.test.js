@@ -3,7 +3,14 @@
 
 const assert = require('node:assert/strict')
 const { test } = require('node:test')
+const { runInThisContext } = require('node:vm')
 const { canonicalize, serialize } = require('../../lib/json')
+
+/** Takes only the syntax check from JSON.parse, which can misread a name with an escape in Node.js 26.10. */
+function parse (text) {
+  JSON.parse(text)
+  return runInThisContext(`(${text})`)
+}
 
 /** Returns a seeded random generator: each call gives an integer below its argument, and every test run gets the same sequence. */
 function createRandom (seed) {
@@ -40,12 +47,22 @@ test('every spelling has one form, which keeps the value, and damage never chang
     const value = createValue(random)
     const [first, second] = [Buffer.from(spell(random, value)), Buffer.from(spell(random, value))]
     assert.equal(canonicalize(first), canonicalize(second), String(first))
-    assert.deepEqual(JSON.parse(canonicalize(first)), value, String(first))
+    assert.deepEqual(parse(canonicalize(first)), value, String(first))
     assert.equal(canonicalize(Buffer.from(`{"a":${first},"\\u0061":${second}}`)), null)
     first[random(first.length)] = random(256)
     const damaged = canonicalize(first)
-    if (damaged !== null) assert.equal(damaged, serialize(JSON.parse(first)))
+    if (damaged !== null) assert.equal(damaged, serialize(parse(first)))
   }
+})
+
+test('a name with an escape keeps its form after the process has parsed a similar object', () => {
+  const earlier = JSON.parse('{"a":1,"\\\\":2}')
+  for (const name of ['\n', '"', '\\', '%41\n']) {
+    const text = JSON.stringify({ a: 1, [name]: 2 })
+    assert.equal(canonicalize(Buffer.from(text)), serialize({ a: earlier.a, [name]: 2 }))
+  }
+  const text = String.raw`{"\n":"\":","%":{"__proto__":[null]}}`
+  assert.equal(canonicalize(Buffer.from(text)), text)
 })
 
 test("a function's value is serialized without loss, or refused", () => {
