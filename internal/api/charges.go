@@ -113,8 +113,7 @@ func (api *API) readCharge(fields *fields, guarded guard.Request) (payments.Char
 		Money: request.Money, Subject: request.Subject, Method: request.Method,
 		Fields: request.Fields,
 	})
-	var fieldError *psp.FieldError
-	if errors.As(err, &fieldError) {
+	if fieldError, ok := errors.AsType[*psp.FieldError](err); ok {
 		rejected := invalidField(fieldError.Field, fieldError.Problem)
 		if fieldError.Field == "expires_at" {
 			rejected.Detail += " It belongs to the order: send it in POST /v1/orders, before the first charge."

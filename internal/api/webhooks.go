@@ -40,8 +40,7 @@ func (api *API) postWebhook(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxWebhookBody))
-	var tooLarge *http.MaxBytesError
-	if errors.As(err, &tooLarge) {
+	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		httpserver.WriteProblem(w, httpserver.BodyTooLarge.Problem())
 		return
 	}

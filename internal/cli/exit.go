@@ -33,8 +33,7 @@ func (e exitError) Unwrap() error { return e.err }
 
 // exitCode returns an error's exit code. silent is true if there is no message to print.
 func exitCode(err error) (code int, silent bool) {
-	var coded exitError
-	if errors.As(err, &coded) {
+	if coded, ok := errors.AsType[exitError](err); ok {
 		return coded.code, coded.err == nil
 	}
 	return exitFailed, false

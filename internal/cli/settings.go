@@ -79,8 +79,7 @@ func (s *settings) openListener(ctx context.Context, log *slog.Logger) (net.List
 	opened, err := httpserver.Listen(ctx, httpserver.ListenOptions{
 		Address: s.listen, CertFile: s.tlsCert, KeyFile: s.tlsKey, MaxConnections: s.config.MaxConnections, Log: log,
 	})
-	var refused *net.OpError
-	if errors.As(err, &refused) {
+	if _, ok := errors.AsType[*net.OpError](err); ok {
 		return nil, fmt.Errorf("%w (choose another address with --listen or PAYONCE_LISTEN)", err)
 	}
 	if err != nil {

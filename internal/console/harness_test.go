@@ -213,9 +213,7 @@ func (v *visitor) submit(from answered, action string, fields url.Values) answer
 	for _, field := range fieldPattern.FindAllStringSubmatch(form, -1) {
 		sent.Set(html.UnescapeString(field[1]), html.UnescapeString(field[2]))
 	}
-	for name, values := range fields {
-		sent[name] = values
-	}
+	maps.Copy(sent, fields)
 	return v.do(http.MethodPost, action, sent)
 }
 

@@ -3,6 +3,7 @@ package proxy_test
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -149,9 +150,7 @@ func (s *setup) perform(ctx context.Context, name string, step step) (answer, er
 		path = "/pay"
 	}
 	header := http.Header{"Idempotency-Key": {name}}
-	for key, values := range step.header {
-		header[key] = values
-	}
+	maps.Copy(header, step.header)
 	if len(header["Idempotency-Key"]) == 0 {
 		delete(header, "Idempotency-Key")
 	}

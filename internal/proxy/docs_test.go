@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"maps"
 	"os"
 	"reflect"
 	"regexp"
@@ -31,9 +32,7 @@ func TestDocumentedEnds(t *testing.T) {
 	for _, each := range ends {
 		decides[each.name] = each.action
 	}
-	for name, action := range brokenEnds {
-		decides[name] = action
-	}
+	maps.Copy(decides, brokenEnds)
 	require.Equal(t, decides, documented)
 }
 

@@ -197,8 +197,7 @@ func (x *exchange) store(response *http.Response, body []byte, whole bool) error
 // handleError ends the claim if there is no response to forward.
 func (x *exchange) handleError(w http.ResponseWriter, _ *http.Request, err error) {
 	x.body.drop()
-	var other replacementResponse
-	if errors.As(err, &other) {
+	if other, ok := errors.AsType[replacementResponse](err); ok {
 		other.write(w)
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -300,9 +301,7 @@ func (s *setup) send(ctx context.Context, name, method, path, body string, heade
 		return answer{}, err
 	}
 	request.Header.Set("X-Case", name)
-	for key, values := range header {
-		request.Header[key] = values
-	}
+	maps.Copy(request.Header, header)
 	response, err := s.client.Do(request)
 	if err != nil {
 		return answer{}, err

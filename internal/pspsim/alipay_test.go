@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"sync"
@@ -354,9 +355,7 @@ func TestAlipayChecksEachParameter(t *testing.T) {
 		{"biz_content", `{"out_trade_no":"order-1","subject":"Tea","total_amount":"0.01"}`, "isv.invalid-signature"},
 	} {
 		changed := url.Values{}
-		for name, values := range form {
-			changed[name] = values
-		}
+		maps.Copy(changed, form)
 		changed.Set(test.name, test.value)
 		_, _, answer := f.send(http.MethodPost, "/alipay/gateway.do", formHeader(), changed.Encode())
 		require.Contains(t, answer, fmt.Sprintf("%q:%q", "sub_code", test.subCode), test.name)

@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
+	"maps"
 	"math/big"
 	mathrand "math/rand/v2"
 	"net/http"
@@ -110,9 +111,7 @@ func (a *wechatAPI) forCaller(r *http.Request, made func() answer) func() answer
 		if err != nil {
 			return answer{status: http.StatusInternalServerError}
 		}
-		for name, values := range header {
-			told.header[name] = values
-		}
+		maps.Copy(told.header, header)
 		return told
 	}
 }

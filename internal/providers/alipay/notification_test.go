@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -177,9 +178,7 @@ func notification(t *testing.T, change map[string]string) []byte {
 		"app_id": made.AlipayAppID, "seller_id": made.AlipaySellerID, "notify_type": "trade_status_sync",
 		"out_trade_no": "order-1", "trade_no": "7", "total_amount": "10.00", "subject": "Tea",
 	}
-	for name, value := range change {
-		parameters[name] = value
-	}
+	maps.Copy(parameters, change)
 	form := url.Values{}
 	var pairs []string
 	for name, value := range parameters {

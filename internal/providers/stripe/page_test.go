@@ -3,6 +3,7 @@ package stripe_test
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -140,9 +141,7 @@ func TestWhatIsOnAPayment(t *testing.T) {
 		fields := map[string]string{
 			"receipt_email": "buyer@shop.example", "customer": "cus_1", "shipping_name": "Somchai", "shipping_line1": "1 Silom", "shipping_country": "TH",
 		}
-		for name, value := range request.Fields {
-			fields[name] = value
-		}
+		maps.Copy(fields, request.Fields)
 		request.Fields, request.Subject, request.ExpiresAt = fields, "Tea", end
 		require.NoError(t, s.provider.Validate(request))
 		require.Contains(t, []psp.Verdict{psp.Succeeded, psp.Pending}, s.provider.Charge(t.Context(), request).Verdict)

@@ -68,9 +68,8 @@ func hasSameHost(a, b string) bool {
 }
 
 func troubleOf(err error, code, description string) psp.Trouble {
-	var unsigned *errUnsigned
 	var forged forgedError
-	if errors.As(err, &unsigned) {
+	if unsigned, ok := errors.AsType[*errUnsigned](err); ok {
 		code, description = unsigned.code, unsigned.description
 	}
 	trouble := psp.Trouble{What: "2C2P responds " + code + " " + description + " to an inquiry", Code: code}

@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -240,9 +241,7 @@ func transaction(t *testing.T, change map[string]any) told {
 		"appid": made.WeChatAppID, "mchid": made.WeChatMchID, "out_trade_no": "order-1", "trade_state": "SUCCESS",
 		"transaction_id": "4200", "amount": map[string]any{"total": 1000, "payer_total": 900, "currency": "CNY"},
 	}
-	for name, value := range change {
-		content[name] = value
-	}
+	maps.Copy(content, change)
 	body, err := json.Marshal(content)
 	require.NoError(t, err)
 	return told{status: http.StatusOK, body: string(body)}
@@ -309,9 +308,7 @@ func TestUnbelievedAnswersAreInDoubt(t *testing.T) {
 	forged := func(change func(http.Header)) told { return told{good.status, good.body, change} }
 	probe := func(h http.Header) { h.Set("Wechatpay-Signature", "WECHATPAY/SIGNTEST/aGVsbG8=") }
 	stale := func(h http.Header) {
-		for name, values := range signedHeader(t, good.body, time.Now().Add(-6*time.Minute)) {
-			h[name] = values
-		}
+		maps.Copy(h, signedHeader(t, good.body, time.Now().Add(-6*time.Minute)))
 	}
 	refusal := func(status int, code string, change func(http.Header)) told {
 		return told{status, problem(status, code).body, change}

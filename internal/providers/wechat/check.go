@@ -86,9 +86,8 @@ func (p *Provider) checkBills(ctx context.Context) (troubles []psp.Trouble) {
 // checkSealKey tests the APIv3 key by decrypting WeChat Pay's platform certificates. Some accounts have no such
 // certificates. For them it reports nothing, and only a webhook can show whether the key is right.
 func (p *Provider) checkSealKey(ctx context.Context) error {
-	var sealed sealedError
 	p.certificates.GetNewestSerial(ctx)
-	if errors.As(p.certificates.problem(), &sealed) {
+	if sealed, ok := errors.AsType[sealedError](p.certificates.problem()); ok {
 		return sealed
 	}
 	return nil

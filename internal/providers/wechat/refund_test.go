@@ -2,6 +2,7 @@ package wechat_test
 
 import (
 	"encoding/json"
+	"maps"
 	"net/http"
 	"strings"
 	"testing"
@@ -24,9 +25,7 @@ func refunded(t *testing.T, change map[string]any) told {
 			"settlement_total": 1000, "discount_refund": 0, "currency": "CNY",
 		},
 	}
-	for name, value := range change {
-		content[name] = value
-	}
+	maps.Copy(content, change)
 	body, err := json.Marshal(content)
 	require.NoError(t, err)
 	return told{status: http.StatusOK, body: string(body)}

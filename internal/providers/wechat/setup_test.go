@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -113,9 +114,7 @@ func newServer(t *testing.T, answers map[string]told, changes ...func(*wechat.Co
 				if answer.forge != nil {
 					answer.forge(header)
 				}
-				for name, values := range header {
-					w.Header()[name] = values
-				}
+				maps.Copy(w.Header(), header)
 				w.WriteHeader(answer.status)
 				_, _ = io.WriteString(w, answer.body)
 				return

@@ -62,8 +62,7 @@ func (p *Provider) askForBill(ctx context.Context, path string) (billLocation, e
 	if result != nil && result.Response != nil {
 		defer func() { _ = result.Response.Body.Close() }()
 	}
-	var refused *core.APIError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*core.APIError](err); ok {
 		switch refused.Code {
 		case "NO_STATEMENT_EXIST":
 			return billLocation{}, fmt.Errorf("wechat: %s: %w", refused.Code, psp.ErrStatementEmpty)

@@ -29,8 +29,7 @@ func (e redactedError) Unwrap() error { return e.cause }
 
 // Redact rewords an error of pgx that may quote a password. pgx hides it only in a well-formed URL's usual place.
 func Redact(err error) error {
-	var unparsed *pgconn.ParseConfigError
-	if errors.As(err, &unparsed) {
+	if unparsed, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
 		bare, message := *unparsed, "cannot parse the database URL"
 		bare.ConnString = ""
 		if reason := parseReason.FindStringSubmatch(bare.Error()); reason != nil {

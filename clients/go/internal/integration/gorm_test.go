@@ -93,15 +93,13 @@ func TestJoinAll(t *testing.T) {
 			// Concurrent requests must not share a transaction.
 			var requests sync.WaitGroup
 			for i := range 10 {
-				requests.Add(1)
-				go func() {
-					defer requests.Done()
+				requests.Go(func() {
 					key, sender := fmt.Sprint(i%2, newName()), *f
 					got := fmt.Sprint(sender.send(handler, key), " ", f.countOrders(db, key), f.countOrders(db, "audit "+key))
 					if want := []string{"201 2 1", "402 0 1"}[i%2]; got != want {
 						f.t.Errorf("the status, orders and audit records are %s, want %s", got, want)
 					}
-				}()
+				})
 			}
 			requests.Wait()
 		})

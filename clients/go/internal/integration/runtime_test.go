@@ -33,9 +33,7 @@ func TestStuckHandlerIsCancelledBeforeOthersTimeOut(t *testing.T) {
 	for _, pause := range []time.Duration{lease + lease/60, 0} {
 		stuck, started := *f, make(chan struct{})
 		stuck.key = newName()
-		running.Add(1)
-		go func() {
-			defer running.Done()
+		running.Go(func() {
 			stuck.serveAndLeave(func(ctx context.Context) error {
 				close(started)
 				select {
@@ -44,7 +42,7 @@ func TestStuckHandlerIsCancelledBeforeOthersTimeOut(t *testing.T) {
 				}
 				return errTimeout
 			}, options...)
-		}()
+		})
 		<-started
 		time.Sleep(pause)
 	}
