@@ -48,8 +48,9 @@ name_receipt() {
     hash=$({
         # A file that both commands list drops out.
         { git ls-files --stage && list_ignored_files "$1"; } | LC_ALL=C sort | uniq -u
-        # Those lists pin the other tools. Debian's packages include PostgreSQL, Java and Chromium.
+        # Those lists pin the other tools. Debian's packages include PostgreSQL and Chromium.
         go version
+        mvn --version 2>&1 | grep -E '^(Apache Maven|Java version)' || true
         dpkg-query --show
         for folder in internal/testkit/pgtest/versions/*; do
             ls "$(scripts/conda-packages.sh "$folder" path)/conda-meta" 2>/dev/null || true

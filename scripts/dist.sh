@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `make dist` runs this script to build the files of a release into dist/, with their checksums. The arguments select
-# which parts to build; the default is all of them. The client packages need pip, npm, and Maven with Java 17.
+# which parts to build; the default is all of them. The client packages need pip, npm, and Maven with Java 25.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 [ $# -gt 0 ] || set -- linux/amd64 linux/arm64 darwin/arm64 python node java

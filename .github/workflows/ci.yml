@@ -97,10 +97,7 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-          micromamba-binary-path: /usr/local/bin/micromamba
+      - uses: ./.github/actions/languages
       - run: .ci/run postgres tools ${{ matrix.steps }}
 
   nightly:
@@ -126,8 +123,5 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
-          micromamba-binary-path: /usr/local/bin/micromamba
+      - uses: ./.github/actions/languages
       - run: .ci/run nightly

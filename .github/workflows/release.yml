@@ -13,7 +13,7 @@ jobs:
 
   publish:
     needs: ci
-    runs-on: ubuntu-24.04 # has pip, npm, Maven and Java 17
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
       contents: write
@@ -31,6 +31,7 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false
+      - uses: ./.github/actions/languages
       - run: make dist
       - run: gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes-file "$RUNNER_TEMP/notes.md"
         env:
