@@ -13,7 +13,7 @@ const { Attempt } = require('./attempt')
 const contract = require('./contract.json')
 const { InDoubtError, InProgressError, MismatchError, ResultNotStoredError, UnavailableError } = require('./errors')
 const { hash } = require('./fingerprint')
-const { serializeArguments, serializeResult } = require('./json')
+const { parse, serializeArguments, serializeResult } = require('./json')
 const { isChooser, joinOption } = require('./layers')
 const { describeKey, readTrace, serializeNote } = require('./note')
 const { readRunOptions } = require('./options')
@@ -62,7 +62,7 @@ function readOutcome (row, lease) {
       if (row.status === 409 && row.body.includes('"answer_not_stored"')) throw new ResultNotStoredError()
       if (row.status < 200 || row.status > 299) throw new ResultNotStoredError(`this key was resolved with the status ${row.status}, so it has no result`)
       try {
-        return { value: JSON.parse(row.body.toString()), replayed: true }
+        return { value: parse(row.body.toString()), replayed: true }
       } catch {
         throw new ResultNotStoredError() // omit the cause, because the message of a JSON error quotes the result
       }
@@ -122,7 +122,7 @@ async function runJob (base, warn, scope, key, args, work, given) {
     const problem = reply.body ? 'is too large' : 'is not JSON'
     console.error(`payonce: a job's result ${problem}; later calls get ResultNotStoredError: ${describeKey(started)}`)
   }
-  return { value: reply.body ? JSON.parse(reply.body.toString()) : value, replayed: false }
+  return { value: reply.body ? parse(reply.body.toString()) : value, replayed: false }
 }
 
 module.exports = { identify, runJob }

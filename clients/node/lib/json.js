@@ -86,9 +86,10 @@ function serialize (value, depth = 0) {
 /** @param {string} text JSON.parse in Node.js 26.10 can misread a name with an escape, so it gets no such names. */
 function parse (text) {
   const plain = !text.includes('\\') ? text
-    : text.replace(STRING, (all, name, colon) => colon ? `"${encodeURIComponent(JSON.parse(name))}"${colon}` : all)
+    : text.replace(STRING, (all, name, colon) => colon && /[\\%]/.test(name) ? `"${encodeURI(name)}"${colon}` : all)
   return JSON.parse(plain, plain === text ? undefined : (_, value) => nameType(value) !== 'Object' ? value
-    : Object.fromEntries(Object.entries(value).map(([name, item]) => [decodeURIComponent(name), item])))
+    : Object.fromEntries(Object.entries(value).map(([name, item]) =>
+      [name.includes('%') ? JSON.parse(decodeURI(name)) : name, item])))
 }
 
 /**
@@ -138,4 +139,4 @@ const serializeResult = (result) => JSON.stringify(result ?? null, (name, value)
   return value
 })
 
-module.exports = { canonicalize, serialize, serializeArguments, serializeResult }
+module.exports = { canonicalize, parse, serialize, serializeArguments, serializeResult }

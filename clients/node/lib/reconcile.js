@@ -10,7 +10,7 @@
 const { FINISH_TIMEOUT } = require('./connection')
 const contract = require('./contract.json')
 const { identify } = require('./job')
-const { serializeArguments } = require('./json')
+const { parse, serializeArguments } = require('./json')
 const { joinClient } = require('./layers')
 const { bindReference, describeKey, readTrace, serializeNote } = require('./note')
 const { rejectUnknown } = require('./options')
@@ -30,7 +30,7 @@ const findLayer = (base, client) => client === true && base.ownLayer ? base.ownL
 const readDoubt = (scope, key, row) => ({
   scope,
   key,
-  note: JSON.parse(row.note ?? 'null'),
+  note: parse(row.note ?? 'null'),
   ...readTrace(row),
   reference: bindReference(row.downstream_key),
   response: row.status ? { status: row.status, headers: JSON.parse(row.headers), body: Buffer.from(row.body) } : null

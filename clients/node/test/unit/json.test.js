@@ -4,7 +4,7 @@
 const assert = require('node:assert/strict')
 const { test } = require('node:test')
 const { runInThisContext } = require('node:vm')
-const { canonicalize, serialize } = require('../../lib/json')
+const { canonicalize, parse: parseStored, serialize, serializeResult } = require('../../lib/json')
 
 /** Takes only the syntax check from JSON.parse, which can misread a name with an escape in Node.js 26.10. */
 function parse (text) {
@@ -70,4 +70,12 @@ test("a function's value is serialized without loss, or refused", () => {
   const circular = []
   circular.push(circular)
   for (const value of [new Map([[1, 2]]), new Set([1]), NaN, () => {}, Promise.resolve(), Symbol('a'), circular]) assert.throws(() => serialize({ value }), /a fingerprint must/)
+})
+
+test('a stored result keeps its names after the process has parsed a similar object', () => {
+  JSON.parse('{"a":1,"\\\\":2}')
+  for (const name of ['\n', '"', '\\', '%41\n', '\ud800']) {
+    const result = { a: 1, [name]: { '%': '\n', 7: null } }
+    assert.deepEqual(parseStored(serializeResult(result)), result)
+  }
 })
