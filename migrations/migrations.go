@@ -209,7 +209,11 @@ func (m Migrator) apply(ctx context.Context, tables, functions fs.FS, revision i
 			return before, err
 		}
 	}
-	tern, err := openTern(ctx, m.Conn)
+	// With a connection, tern would add the key to an older version table, and readers would queue behind its wait.
+	tern, err := migrate.NewMigrator(ctx, nil, VersionTable)
+	if before.Schema == 0 {
+		tern, err = openTern(ctx, m.Conn)
+	}
 	if err != nil {
 		return before, fmt.Errorf("prepare migrations: %w", err)
 	}
@@ -286,11 +290,12 @@ BEGIN
 END;
 $do$;`
 
-// identifyVersionRow lets the version be updated under a publication FOR ALL TABLES. tern creates the table without a key.
+// identifyVersionRow gives an older version table the key of a new one, which a publication FOR ALL TABLES needs.
 const identifyVersionRow = `DO $do$
 BEGIN
-    IF (SELECT c.relreplident FROM pg_catalog.pg_class AS c WHERE c.oid = '` + VersionTable + `'::pg_catalog.regclass) = 'd' THEN
-        ALTER TABLE ` + VersionTable + ` REPLICA IDENTITY FULL;
+    IF pg_catalog.to_regclass('` + VersionTable + `_pkey') IS NULL THEN
+        ALTER TABLE ` + VersionTable + ` ADD CONSTRAINT payonce_schema_version_pkey PRIMARY KEY (version);
+        ALTER TABLE ` + VersionTable + ` REPLICA IDENTITY DEFAULT;
     END IF;
 END;
 $do$`
