@@ -92,7 +92,7 @@ func TestCommandsRefuseAReplacedAccount(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	t.Setenv("PAYONCE_WECHAT_MCH_ID", "1900000009")
-	for _, line := range []string{"reconcile", "statement"} {
+	for _, line := range []string{"reconcile", "statement", "doctor --ask-providers"} {
 		text, code := command(t, "", append(strings.Fields(line), "--database-url", s.db.URL)...)
 		require.Equal(t, exitFailed, code, text)
 		require.Contains(t, text,
@@ -213,7 +213,7 @@ func TestOnlyTheLatestChargeIdentifiesTheAccount(t *testing.T) {
 	first, rotated := s.providers, s.withStripe(rotatedKey, s.acceptRotatedKey())
 	earlier := s.openOtherStripeAccount()
 	for i, providers := range []map[string]string{earlier, first} {
-		run(t, s.db.Conn(t), "UPDATE payments.installation SET policy = policy - 'account_ids'")
+		run(t, s.db.Conn(t), "UPDATE payments.installation SET policy = policy #- '{account_ids,stripe/}'")
 		s.providers = providers
 		stop := s.mustServe("--number-prefix", "none")
 		s.expect(http.StatusCreated, "/v1/charges", fmt.Sprint(i), cardCharge(fmt.Sprint("order", i)))

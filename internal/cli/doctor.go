@@ -13,6 +13,7 @@ import (
 	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/doctor"
 	"github.com/payonce/payonce/internal/merchants"
+	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -85,13 +86,22 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 		if err != nil || examined.HasNodeDown() {
 			return err
 		}
-		if s.merchantsFile == "" {
+		if set == nil {
 			return nil
 		}
 		// The account checks need the current schema. If its version differs, skip them: Examine has already
 		// reported the mismatch.
 		if have, want, err := migrations.Versions(ctx, conn); err != nil || have != want {
 			return err
+		}
+		if askProviders {
+			stored, err := payments.ReadPolicy(ctx, conn)
+			if err == nil && !stored.Simulated {
+				_, err = set.CheckAccountIDs(ctx, conn, stored.AccountIDs)
+			}
+			if err != nil || s.merchantsFile == "" {
+				return err
+			}
 		}
 		accounts, err := doctor.CheckAccounts(ctx, conn, set.Providers())
 		report = report.With(accounts)

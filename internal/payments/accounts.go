@@ -176,6 +176,7 @@ func ConfirmAccount(ctx context.Context, db guard.DB, account string, provider p
 		}
 		reason = fmt.Sprint(cmp.Or[any](shown.Err, cmp.Or(shown.Code, "not found")))
 	}
-	return fmt.Errorf("these credentials do not show the charge %s (%s): check them, and see "+
+	return fmt.Errorf("these credentials do not show the charge %s (%s): check them with `payonce doctor "+
+		"--ask-providers`, and try again if the provider is down. For another account, see "+
 		"docs/rotating-keys.md#move-to-another-provider-account", charge.ID, reason)
 }

@@ -102,12 +102,15 @@ func rotateProviderSecrets(t *testing.T, in *installation, read func(heading, la
 	sellWithWebhook("new-stripe-secret")
 
 	check := read("Rotate a provider's credentials", "sh")[0]
-	in.simulate(pspsim.Options{Keys: renewed})
+	rolled = *renewed // The accounts keep their payments.
 	output, err := in.try(check)
 	require.Error(t, err, output)
 	in.saveCredentials(renewed)
 	in.run(check)
 	in.restart()
 	in.sellAtEach("new-credentials")
-	in.requireLedger(1, 0)
+	for provider, charges := range map[string]int{"stripe": 3, "alipay": 1, "wechat": 1, "2c2p": 1} {
+		require.Equal(t, charges, in.countLedger(provider, "charge"), provider)
+		require.Zero(t, in.countLedger(provider, "refund"), provider)
+	}
 }
