@@ -71,7 +71,7 @@ func (x *exchange) run() {
 	}()
 	reverse := &httputil.ReverseProxy{
 		Rewrite:        x.rewrite,
-		Transport:      x.proxy.transport,
+		Transport:      x,
 		ErrorLog:       x.proxy.reverseLog,
 		BufferPool:     &x.proxy.buffers,
 		ModifyResponse: x.handleResponse,
@@ -79,6 +79,16 @@ func (x *exchange) run() {
 	}
 	disableSniffing(x.w.Header())
 	reverse.ServeHTTP(x.w, withBody(x.r.WithContext(x.sent.watch(ctx)), x.body))
+}
+
+// RoundTrip sends the request, and moves it to another connection if it got a retired one. The transport would do so
+// itself only if its first write ends before the body.
+func (x *exchange) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := x.proxy.transport.RoundTrip(r)
+	if errors.Is(err, errRetired) && x.sent.isUnsent(true) {
+		return x.RoundTrip(withBody(r.WithContext(r.Context()), x.body))
+	}
+	return response, err
 }
 
 // withBody gives the request its buffered body back. It also drops the Expect and HTTP/2 upgrade headers, which

@@ -86,13 +86,15 @@ type countedConn struct {
 	net.Conn
 	written atomic.Int64
 	// retired means that the upstream may be about to close the connection. If a guarded request gets it anyway, it
-	// becomes blocked. Nothing can then be written, so the transport moves the request to another connection.
+	// becomes blocked. Nothing can then be written, so the request can move to another connection.
 	retired, blocked atomic.Bool
 }
 
+var errRetired = errors.New("the connection is retired")
+
 func (c *countedConn) Write(p []byte) (int, error) {
 	if c.blocked.Load() {
-		return 0, net.ErrClosed
+		return 0, errRetired
 	}
 	// Count first, because a partial write also reaches the upstream.
 	c.written.Add(int64(len(p)))
