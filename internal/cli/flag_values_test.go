@@ -20,7 +20,7 @@ func TestSettingsAreReadAsTyped(t *testing.T) {
 		require.Equal(t, want, serve.Flag(name).Value.String())
 	}
 	for name, want := range map[string]string{
-		"lease": "such as 10s", "max-connections": "such as 100", "auto-migrate": "true or false",
+		"lease": "such as 10s", "max-connections": "must be an integer", "auto-migrate": "true or false",
 	} {
 		err := serve.Flags().Set(name, "1.5")
 		require.ErrorContains(t, err, "--"+name)

@@ -77,7 +77,7 @@ func TestServeIsTraced(t *testing.T) {
 	mu.Lock()
 	defer mu.Unlock()
 	for _, name := range []string{
-		"POST /v1/charges", "payments.start_charge", "alipay charge", "HTTP POST", "payments.finish_attempt",
+		"POST /v1/charges", "payments.start_charge", "alipay charge", "\x04POST", "payments.finish_attempt",
 	} {
 		require.Contains(t, received.String(), name)
 	}

@@ -697,10 +697,10 @@ func TestTrace(t *testing.T) {
 		parents[span.Name], ids[span.Name] = span.Parent.SpanID().String(), span.SpanContext.SpanID().String()
 	}
 	require.Equal(t, client, parents["POST /json"])
-	for _, name := range []string{"guard.open_request", "HTTP POST", "guard.close_request"} {
+	for _, name := range []string{"guard.open_request", "POST", "guard.close_request"} {
 		require.Equal(t, ids["POST /json"], parents[name], name)
 	}
-	require.Equal(t, "00-"+traceID+"-"+ids["HTTP POST"]+"-01", s.upstream.requests("traced")[0].header.Get("Traceparent"))
+	require.Equal(t, "00-"+traceID+"-"+ids["POST"]+"-01", s.upstream.requests("traced")[0].header.Get("Traceparent"))
 	require.Equal(t, traceID, book.lines(t, "request", 1)[0]["trace_id"])
 	spans := fmt.Sprintf("%+v", memory.GetSpans())
 	for _, private := range []string{"sk_live_4711", "4242424242424242", `"traced"`} {

@@ -2,8 +2,6 @@
 package flagvalue
 
 import (
-	"errors"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -12,7 +10,7 @@ import (
 	"github.com/payonce/payonce/internal/config/units"
 )
 
-// typedValue reads a duration, number or boolean as people type it. Its errors show a valid value.
+// typedValue reads a duration, number or boolean as people type it.
 type typedValue struct{ pflag.Value }
 
 func (v typedValue) Set(text string) error {
@@ -24,15 +22,7 @@ func (v typedValue) Set(text string) error {
 		}
 		text = duration.String()
 	}
-	err := v.Value.Set(text)
-	switch {
-	case !errors.Is(err, strconv.ErrSyntax):
-		return err
-	case v.Type() == "bool":
-		return errors.New("must be true or false")
-	default:
-		return errors.New("must be a whole number, such as 100")
-	}
+	return v.Value.Set(text)
 }
 
 // AcceptTyped applies typedValue to the flags of a command and of its subcommands.
