@@ -28,6 +28,8 @@ func countPages(t *testing.T, conn *pgx.Conn, now time.Time) map[string]int {
 		"whole ID":     `operator_find(ARRAY['order-10000077', 'order-77'])`,
 		"no such ID":   `operator_find(ARRAY['buyer77@example.com'])`,
 	} {
+		// The first query that is planned on a table also reads a page of each of its indexes.
+		pgtest.RunScript(t, conn, "SELECT payments."+call)
 		pages[name] = pgtest.Pages(t, conn, "SELECT payments."+call)
 	}
 	return pages
