@@ -86,7 +86,7 @@ func promises(t *testing.T, program string) []string {
 
 var (
 	helpCommand = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +\S`)
-	helpFlag    = regexp.MustCompile(`(?m)^ +(?:(-\w), | {4})--([\w-]+)(?: ([a-z]\w*))? {2,}(.*)$`)
+	helpFlag    = regexp.MustCompile(`(?m)^ +(?:(-\w), | {4})--([\w-]+)(?:\[=true\|false\]| ([a-z]\w*))? {2,}(.*)$`)
 	helpDefault = regexp.MustCompile(`\(default ([^)]*)\)$`)
 	helpExit    = regexp.MustCompile(`(?s)Exit code: (.*?)\n\n`)
 	exitNumber  = regexp.MustCompile(`\b(\d) `)
