@@ -164,7 +164,7 @@ linters:
       # Tests use fixed weak secrets, start programs by variable paths and read files that they made.
       - linters: [gosec]
         path: _test\.go$
-        text: G(101|107|115|122|204|30[1246]|40[14]|505|602|70[23])
+        text: G(101|107|115|122|204|30[1246]|40[147]|505|602|70[23])
       # The middleware replays what its shop answered, and the shop calls the provider that its settings name.
       - linters: [gosec]
         path: (clients/go|tests/packages/conformance|tests/packages/matrix/apps|examples/checkout)/

@@ -304,7 +304,8 @@ func TestStripeLists(t *testing.T) {
 	}
 	require.Equal(t, made, listed, "the pages together are all, newest first")
 	params.CreatedRange = &stripe.RangeQueryParams{GreaterThan: time.Now().Add(time.Hour).Unix()}
-	for range client.V1PaymentIntents.List(t.Context(), params).All(t.Context()) {
+	for _, err := range client.V1PaymentIntents.List(t.Context(), params).All(t.Context()) {
+		require.NoError(t, err)
 		require.Fail(t, "none is from the future")
 	}
 	_, _, page := f.send(http.MethodGet, "/stripe/v1/payment_intents?limit=2&ending_before="+made[4], f.stripeHeader(), "")

@@ -40,7 +40,7 @@ type redirect struct {
 
 func (r redirect) RoundTrip(request *http.Request) (*http.Response, error) {
 	sent := request.Clone(request.Context())
-	sent.URL = r.to.JoinPath(request.URL.EscapedPath())
+	sent.URL = r.to.JoinPath(request.URL.EscapedPath()) //nolint:gosec // already escaped
 	sent.URL.RawQuery = request.URL.RawQuery
 	sent.Host = r.to.Host
 	return r.next.RoundTrip(sent)

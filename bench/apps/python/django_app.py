@@ -34,7 +34,7 @@ guard = Guard()
 
 
 class Order(models.Model):
-    order_id: "models.TextField[str, str]" = models.TextField()
+    order_id: models.TextField[str, str] = models.TextField()
 
     class Meta:
         app_label = "shop"

@@ -24,7 +24,7 @@ func (a *Attempt) cancelIfOrphaned(work context.Context, cancel context.CancelCa
 		ctx := context.WithoutCancel(work)
 		if reason := a.awaitReasonToCancel(ctx, returned); reason != "" && decided.CompareAndSwap(false, true) {
 			cause := errors.New("a handler was cancelled because its client has left and " + reason)
-			slog.ErrorContext(ctx, "payonce: "+cause.Error(), a.label)
+			slog.ErrorContext(ctx, "payonce: "+cause.Error(), a.label) //nolint:gosec // the reason is our own text
 			cancel(cause)
 		}
 	})

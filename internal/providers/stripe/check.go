@@ -112,7 +112,7 @@ func (p *Provider) probeSessions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	params.Params, params.PaymentIntentData.Metadata = sdk.Params{}, nil
+	params.Params, params.Metadata, params.PaymentIntentData.Metadata = sdk.Params{}, nil, nil
 	page, err := p.client.V1CheckoutSessions.Create(ctx, params)
 	if err == nil {
 		_, err = p.client.V1CheckoutSessions.Expire(ctx, page.ID, &sdk.CheckoutSessionExpireParams{})

@@ -86,8 +86,8 @@ type found struct {
 func intentParams(trade psp.Trade) (*sdk.PaymentIntentCreateParams, error) {
 	amount, err := units(trade.Money)
 	return &sdk.PaymentIntentCreateParams{
-		Params: sdk.Params{Metadata: metadata(trade)},
-		Amount: sdk.Int64(amount), Currency: sdk.String(strings.ToLower(trade.Money.Currency)),
+		Metadata: metadata(trade),
+		Amount:   sdk.Int64(amount), Currency: sdk.String(strings.ToLower(trade.Money.Currency)),
 	}, err
 }
 

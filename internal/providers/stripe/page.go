@@ -54,8 +54,8 @@ func pageParams(request psp.ChargeRequest, now time.Time) (*sdk.CheckoutSessionC
 	name := cut(cmp.Or(request.Subject, request.Mark.OrderID), maxProductName)
 	joins := metadata(tradeOf(request))
 	params := &sdk.CheckoutSessionCreateParams{
-		Params: sdk.Params{Metadata: joins},
-		Mode:   sdk.String(string(sdk.CheckoutSessionModePayment)),
+		Metadata: joins,
+		Mode:     sdk.String(string(sdk.CheckoutSessionModePayment)),
 		// Many accounts have Managed Payments on by default. Stripe would then require a tax code and add tax to the amount.
 		ManagedPayments: &sdk.CheckoutSessionCreateManagedPaymentsParams{Enabled: sdk.Bool(false)},
 		SuccessURL:      encodeURL(request.Fields[fieldReturnURL]), CancelURL: encodeURL(request.Fields[fieldCancelURL]),

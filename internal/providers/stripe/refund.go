@@ -71,7 +71,7 @@ func refundParams(request psp.RefundRequest, amount int64) *sdk.RefundCreatePara
 		metadata[metaReason] = cut(request.Reason, maxReason)
 	}
 	return &sdk.RefundCreateParams{
-		Params: sdk.Params{IdempotencyKey: sdk.String(step), Metadata: metadata},
+		IdempotencyKey: new(step), Metadata: metadata,
 		Amount: sdk.Int64(amount), PaymentIntent: sdk.String(request.Trade.TradeNo),
 	}
 }

@@ -33,7 +33,7 @@ type redirector struct {
 // RoundTrip redirects a copy of the request, because a RoundTripper must not modify the original.
 func (r redirector) RoundTrip(request *http.Request) (*http.Response, error) {
 	sent := request.Clone(request.Context())
-	sent.URL, sent.Host = r.to.JoinPath(request.URL.EscapedPath()), r.to.Host
+	sent.URL, sent.Host = r.to.JoinPath(request.URL.EscapedPath()), r.to.Host //nolint:gosec // already escaped
 	sent.URL.RawQuery = request.URL.RawQuery
 	return r.next.RoundTrip(sent)
 }

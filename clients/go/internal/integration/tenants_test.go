@@ -98,9 +98,9 @@ func TestPoolThatSelectsTheTenant(t *testing.T) {
 	f := newFixture(t)
 	config := must(pgxpool.ParseConfig(appURL))
 	config.MaxConns = 1
-	config.BeforeAcquire = func(ctx context.Context, conn *pgx.Conn) bool {
+	config.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
 		_, err := conn.Exec(ctx, "SET search_path = "+pgx.Identifier{ctx.Value(tenantKey{}).(string)}.Sanitize())
-		return err == nil
+		return err == nil, err
 	}
 	pool := must(pgxpool.NewWithConfig(f.t.Context(), config))
 	defer pool.Close()
