@@ -140,10 +140,11 @@ func TestOutagesRaiseTheirAlerts(t *testing.T) {
 	requireAlerts("the shop has been down for 15 minutes", observe(""), "PayonceOutboxBehind ticket")
 	in.db.query("UPDATE payments.outbox SET created_at = now()")
 
-	in.saveCredentials(psptest.OtherKeys(t))
+	accepting := in.simulator.Load()
+	in.simulate(pspsim.Options{Keys: psptest.OtherKeys(t)})
 	in.restart()
 	requireAlerts("the providers reject our keys", observe("rejected"), listForEach("PayonceAccountRefused page")...)
-	in.saveCredentials(psptest.Keys(t))
+	in.simulator.Store(accepting)
 
 	in.run("payonce recover --since 1m")
 	in.restart()
