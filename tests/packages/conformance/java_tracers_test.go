@@ -70,8 +70,8 @@ func sendToTracedRoutes(t *testing.T, s *target) (bodies []string) {
 }
 
 // TestJavaTracers checks that no tracer records a stored response. It runs a Spring app under each tracer, with both
-// annotated routes and routes behind the servlet filter. Each handler responds with a unique UUID (the claim's
-// downstream key), which is easy to search for in the traces.
+// annotated routes and routes behind the servlet filter. Each handler responds with a random UUID, which is easy to
+// search for in the exported traces and logs.
 func TestJavaTracers(t *testing.T) {
 	t.Parallel()
 	root := findRoot(t)

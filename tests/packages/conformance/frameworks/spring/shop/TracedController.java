@@ -6,6 +6,8 @@ import io.github.payonce.spring.Idempotent;
 import jakarta.servlet.Filter;
 import jakarta.servlet.http.HttpServletRequest;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.UUID;
 import javax.sql.DataSource;
 import org.springframework.beans.factory.annotation.Value;
 import org.springframework.boot.web.servlet.FilterRegistrationBean;
@@ -31,18 +33,19 @@ class TracedController {
 
     @PostMapping("/traced/plain")
     @Idempotent(scope = "'shop'")
-    public ResponseEntity<String> respond(@RequestParam int status, Claim claim) {
-        return ResponseEntity.status(status).body(claim.downstreamKey);
+    public ResponseEntity<String> respond(@RequestParam int status) {
+        return ResponseEntity.status(status).body(UUID.randomUUID().toString());
     }
 
     @PostMapping("/traced/transaction")
     @Idempotent(scope = "'shop'", transaction = true)
-    public ResponseEntity<String> respondInTransaction(@RequestParam int status, Claim claim) {
-        return respond(status, claim);
+    public ResponseEntity<String> respondInTransaction(@RequestParam int status) {
+        return respond(status);
     }
 
     @PostMapping("/traced/filter")
     public ResponseEntity<String> respondBehindFilter(@RequestParam int status, HttpServletRequest request) {
-        return respond(status, Claim.of(request));
+        Objects.requireNonNull(Claim.of(request));
+        return respond(status);
     }
 }
