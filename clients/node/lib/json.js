@@ -8,7 +8,7 @@ const MAX_DIGITS = 15 // the number of significant digits that every IEEE double
 const LEAST_NORMAL = 2 ** -1022
 const DAMAGED = /[\p{Surrogate}\uFFFD]/u
 const NUMBER = /-?([\d.]+)(?:e[+-]?\d+)?/iy
-const STRING = /("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?/g
+const COLON = /\s*:/y
 
 /** @type {(value: unknown) => string} */
 const nameType = (value) => Object.prototype.toString.call(value).slice('[object '.length, -1)
@@ -85,9 +85,15 @@ function serialize (value, depth = 0) {
 
 /** @param {string} text JSON.parse in Node.js 26.10 can misread a name with an escape, so it gets no such names. */
 function parse (text) {
-  const plain = !text.includes('\\') ? text
-    : text.replace(STRING, (all, name, colon) => colon && /[\\%]/.test(name) ? `"${encodeURI(name)}"${colon}` : all)
-  return JSON.parse(plain, plain === text ? undefined : (_, value) => nameType(value) !== 'Object' ? value
+  let plain = ''
+  let copied = 0
+  for (let at = text.includes('\\') ? text.indexOf('"') : -1, end; at >= 0; at = text.indexOf('"', end)) {
+    COLON.lastIndex = end = findStringEnd(text, at)
+    if (!COLON.test(text) || !/[\\%]/.test(text.slice(at, end))) continue
+    plain += `${text.slice(copied, at)}"${encodeURI(text.slice(at, end))}"`
+    copied = end
+  }
+  return JSON.parse(plain + text.slice(copied), copied === 0 ? undefined : (_, value) => nameType(value) !== 'Object' ? value
     : Object.fromEntries(Object.entries(value).map(([name, item]) =>
       [name.includes('%') ? JSON.parse(decodeURI(name)) : name, item])))
 }

@@ -79,3 +79,10 @@ test('a stored result keeps its names after the process has parsed a similar obj
     assert.deepEqual(Object.entries(result), [['stored', earlier.stored], [name, 2]])
   }
 })
+
+test('a text with millions of escapes is read like any other', () => {
+  const result = { '\n': '"\n'.repeat(3_000_000) }
+  const text = JSON.stringify(result)
+  assert.deepEqual(parseStored(text), result)
+  assert.equal(canonicalize(Buffer.from(` ${text}`)), text)
+})
