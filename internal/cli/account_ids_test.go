@@ -206,6 +206,40 @@ func TestANewStripeKeyMustShowTheLatestCharge(t *testing.T) {
 	}
 }
 
+func TestAKeyThatWasServedBeforeTheFirstChargeIsNotTrusted(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, pspsim.BuyerWaits)
+	account := s.acceptRotatedKey()
+	right, other := s.withStripe(rotatedKey, account), s.openOtherStripeAccount()
+	s.providers = right
+	stop := s.mustServe("--number-prefix", "none")
+	second := *s
+	require.NoError(t, second.startAndStop(other), "no charge tells the accounts apart yet")
+	s.expect(http.StatusCreated, "/v1/charges", "1", cardCharge("order1"))
+	require.NoError(t, stop())
+
+	require.ErrorContains(t, s.startAndStop(other), replacedAccount)
+	require.NoError(t, s.startAndStop(right))
+	account.Close()
+	require.NoError(t, s.startAndStop(right), "a confirmed key needs no call to Stripe")
+}
+
+func TestACorrectedAccountRestartsBeforeAChargeCanConfirmIt(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, pspsim.BuyerWaits)
+	right, mistyped := s.providers, maps.Clone(s.providers)
+	mistyped["PAYONCE_WECHAT_MCH_ID"] = "1900000009"
+	s.providers = mistyped
+	require.NoError(t, s.mustServe("--number-prefix", "none")())
+	s.providers = right
+	stop := s.mustServe()
+	s.showCode("wechat", "order1")
+	require.NoError(t, stop())
+
+	require.NoError(t, s.startAndStop(right))
+	require.ErrorContains(t, s.startAndStop(mistyped), "it has no ID of the provider yet")
+}
+
 // A release that did not compare accounts may have left the charges of two in one database.
 func TestOnlyTheLatestChargeIdentifiesTheAccount(t *testing.T) {
 	t.Parallel()

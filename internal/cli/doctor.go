@@ -13,7 +13,6 @@ import (
 	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/doctor"
 	"github.com/payonce/payonce/internal/merchants"
-	"github.com/payonce/payonce/internal/payments"
 	"github.com/payonce/payonce/migrations"
 )
 
@@ -95,11 +94,7 @@ func (s *settings) examine(ctx context.Context, askProviders bool) (report docto
 			return err
 		}
 		if askProviders {
-			stored, err := payments.ReadPolicy(ctx, conn)
-			if err == nil && !stored.Simulated {
-				_, err = set.CheckAccountIDs(ctx, conn, stored.AccountIDs)
-			}
-			if err != nil || s.merchantsFile == "" {
+			if _, err := set.CheckAccountIDs(ctx, conn); err != nil || s.merchantsFile == "" {
 				return err
 			}
 		}

@@ -83,7 +83,7 @@ func (s *settings) service(ctx context.Context, adjustments ...func(*payments.Po
 	}
 	adjustments = append(adjustments, s.applyPrefix)
 	if service, err = payments.NewForCommand(ctx, pool, set[""].Providers, newWarningLog(), adjustments...); err == nil {
-		_, err = set.CheckAccountIDs(ctx, pool, service.Policy().AccountIDs)
+		_, err = set.CheckAccountIDs(ctx, pool)
 	}
 	if err != nil {
 		pool.Close()

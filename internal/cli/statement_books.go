@@ -58,7 +58,7 @@ func (s *settings) withAccounts(ctx context.Context, merchant string, needProvid
 	return s.withPool(ctx, func(pool *pgxpool.Pool) error {
 		stored, err := payments.ReadPolicy(ctx, pool)
 		if err == nil {
-			_, err = set.CheckAccountIDs(ctx, pool, stored.AccountIDs)
+			_, err = set.CheckAccountIDs(ctx, pool)
 		}
 		if err != nil {
 			return err

@@ -91,24 +91,24 @@ func (s Set) CheckComplete(ctx context.Context, db guard.DB, previous Set) error
 }
 
 // CheckAccountIDs returns an error if s replaces a provider account that has charges, because the new account would
-// report them as unpaid. It takes the stored payments.Policy.AccountIDs, and returns those to store. They keep the IDs
-// of providers that s lacks, which may come back.
-func (s Set) CheckAccountIDs(ctx context.Context, db guard.DB, stored map[string]string) (map[string]string, error) {
+// report them as unpaid. It returns the payments.Policy.AccountIDs to store. They keep the IDs of providers that s
+// lacks, which may come back.
+func (s Set) CheckAccountIDs(ctx context.Context, db guard.DB) (map[string]string, error) {
+	stored, err := payments.ReadPolicy(ctx, db)
+	if err != nil {
+		return nil, err
+	}
 	ids := map[string]string{}
-	maps.Copy(ids, stored)
+	maps.Copy(ids, stored.AccountIDs)
 	for name, merchant := range s {
 		for _, provider := range merchant.Providers {
-			key, id := provider.Name()+"/"+name, provider.Policy().AccountID
-			if ids[key] = id; stored[key] == "" || stored[key] == id {
-				continue
-			}
-			if err := payments.ConfirmAccount(ctx, db, name, provider); err != nil {
+			key := provider.Name() + "/" + name
+			if ids[key], err = payments.ConfirmAccount(ctx, db, name, provider, ids[key]); err != nil {
 				source := "the environment"
 				if name != "" {
 					source = fmt.Sprintf("merchant %q", name)
 				}
-				return nil, fmt.Errorf("the %s account of %s has changed from %q to %q: %w",
-					provider.Name(), source, stored[key], id, err)
+				return nil, fmt.Errorf("the %s account of %s %w", provider.Name(), source, err)
 			}
 		}
 	}

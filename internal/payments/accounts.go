@@ -157,26 +157,34 @@ func (a *accounts) listPrefixes() map[string]string {
 	return prefixes
 }
 
-// ConfirmAccount returns an error unless the provider shows the account's latest charge, or there is none. It compares
-// the provider's own ID, because another account can have a payment with the same merchant reference.
-func ConfirmAccount(ctx context.Context, db guard.DB, account string, provider psp.Provider) error {
+// ConfirmAccount takes the provider's entry of Policy.AccountIDs, and returns the next one. If the entry has another
+// ID, the provider must show the account's latest charge. That charge is known by the provider's own ID, because
+// another account can have a payment with the same merchant reference.
+func ConfirmAccount(ctx context.Context, db guard.DB, account string, provider psp.Provider, served string) (string, error) {
+	id := provider.Policy().AccountID
+	others := strings.Join(slices.DeleteFunc(strings.Split(served, ", "), func(s string) bool { return s == id }), ", ")
+	if others == "" {
+		return id, nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, DefaultConfig().Deadline)
 	defer cancel()
 	var found movementColumns
 	err := db.QueryRow(ctx, `SELECT `+movementColumnList+` FROM payments.find_latest_charge(p_account => $1::text, `+
 		`p_provider => $2::text) AS r`, account, provider.Name()).Scan(found.targets()...)
-	charge, reason := found.movement(), "it has no ID of the provider yet"
-	if err != nil || charge.ID == "" {
-		return err
-	}
-	if charge.TradeNo != "" {
+	charge, reason, unconfirmed := found.movement(), "it has no ID of the provider yet", others+", "+id
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("cannot be checked: %w", err)
+	case charge.TradeNo != "":
 		shown := provider.Query(ctx, charge.Trade())
 		if shown.TradeNo == charge.TradeNo || slices.Contains(shown.OtherIDs, charge.TradeNo) {
-			return nil
+			return id, nil
 		}
 		reason = fmt.Sprint(cmp.Or[any](shown.Err, cmp.Or(shown.Code, "not found")))
+	case charge.ID == "" || served == unconfirmed:
+		return unconfirmed, nil
 	}
-	return fmt.Errorf("these credentials do not show the charge %s (%s): check them with `payonce doctor "+
-		"--ask-providers`, and try again if the provider is down. For another account, see "+
-		"docs/rotating-keys.md#move-to-another-provider-account", charge.ID, reason)
+	return "", fmt.Errorf("has changed from %q to %q: these credentials do not show the charge %s (%s): check them with "+
+		"`payonce doctor --ask-providers`, and try again if the provider is down. For another account, see "+
+		"docs/rotating-keys.md#move-to-another-provider-account", others, id, charge.ID, reason)
 }

@@ -39,7 +39,8 @@ type Policy struct {
 	AccountPrefixes map[string]string `json:"account_prefixes,omitzero"`
 	// OriginalPrefixes has, in a detached copy, the AccountPrefixes of its original.
 	OriginalPrefixes map[string]string `json:"original_prefixes,omitzero"`
-	// AccountIDs has the psp.Policy.AccountID that each provider was last served with, by "provider/account".
+	// AccountIDs has, by "provider/account", each psp.Policy.AccountID that was served since a charge last confirmed
+	// one, separated by ", " and with the latest last. A simulated policy has none.
 	AccountIDs map[string]string `json:"account_ids,omitzero"`
 	// AutoRefund makes payonce refund a payment that arrives for an order that is already paid or closed. If it is
 	// false, such a payment opens a case.

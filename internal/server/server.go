@@ -207,11 +207,10 @@ func (s *Server) checkMerchants(ctx context.Context, set, previous merchants.Set
 	if policy.Simulated {
 		// The simulator is this server's own, so it needs no choice, and none binds it.
 		stored = payments.StoredPolicy{Recorded: true}
+	} else if policy.AccountIDs, err = set.CheckAccountIDs(ctx, s.pool); err != nil {
+		return policy, err
 	} else if stored.Simulated {
 		stored = payments.StoredPolicy{}
-	}
-	if policy.AccountIDs, err = set.CheckAccountIDs(ctx, s.pool, stored.AccountIDs); err != nil {
-		return policy, err
 	}
 	policy.OriginalPrefixes = stored.OriginalPrefixes
 	policy.AccountPrefixes, err = choosePrefixes(stored, set)
