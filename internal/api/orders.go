@@ -97,11 +97,7 @@ func (api *API) postOrder(w http.ResponseWriter, r *http.Request) {
 
 func (api *API) createOrder(ctx context.Context, order payments.OrderRequest) (payments.Result, error) {
 	if order.OrderID == "" {
-		id, err := payments.NewOrderID()
-		if err != nil {
-			return payments.Result{}, err
-		}
-		order.OrderID = id
+		order.OrderID = payments.NewOrderID()
 	}
 	body, err := json.Marshal(createdOrder{
 		OrderID: order.OrderID, Status: "pending", Amount: order.Money.Amount, Currency: order.Money.Currency,

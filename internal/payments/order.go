@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/internal/database/postgres"
@@ -186,10 +186,7 @@ func (s *Service) CancelOrder(ctx context.Context, merchant, orderID string) (gu
 }
 
 // NewOrderID makes an order ID that every provider accepts: 27 letters and digits, ordered by time.
-func NewOrderID() (string, error) {
-	id, err := uuid.NewV7()
-	if err != nil {
-		return "", fmt.Errorf("make an order id: %w", err)
-	}
-	return "o" + base32.HexEncoding.WithPadding(base32.NoPadding).EncodeToString(id[:]), nil
+func NewOrderID() string {
+	id := uuid.NewV7()
+	return "o" + base32.HexEncoding.WithPadding(base32.NoPadding).EncodeToString(id[:])
 }

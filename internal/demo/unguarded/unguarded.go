@@ -101,11 +101,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, notACharge, http.StatusBadRequest)
 		return
 	}
-	orderID, err := payments.NewOrderID()
-	if err != nil {
-		http.Error(w, "no order number could be made", http.StatusInternalServerError)
-		return
-	}
+	orderID := payments.NewOrderID()
 	provider, request, err := h.prepare(c, orderID)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
