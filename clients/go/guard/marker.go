@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 )
 
 // StoreResponses marks the point at which the success of a route without a transaction is stored. Such a route does
@@ -35,6 +36,10 @@ func StoreAfter(w http.ResponseWriter, r *http.Request, next func(http.ResponseW
 	}
 	m, returned := &marker{w: w}, false
 	inner := r.WithContext(context.WithValue(r.Context(), markerKey{}, m))
+	if r.ContentLength < 0 {
+		m.hasBody.Store(hadBody(r))
+		inner.Body = watchedBody{r.Body, m}
+	}
 	var err error
 	defer func() {
 		// Tracers read the matched pattern from their own request, and the server deletes the uploads of its own.
@@ -49,7 +54,8 @@ type markerKey struct{}
 
 // marker is the http.ResponseWriter of StoreResponses. It passes everything on until an attempt hands it a success.
 type marker struct {
-	w http.ResponseWriter
+	w       http.ResponseWriter
+	hasBody atomic.Bool
 
 	mu sync.Mutex // Timeout middleware runs the handler on another goroutine.
 	passage

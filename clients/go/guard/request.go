@@ -114,7 +114,24 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, *out
 func isParsed(r *http.Request) bool { return len(r.PostForm) > 0 || r.MultipartForm != nil }
 
 func isConsumed(r *http.Request, body []byte) bool {
-	return len(body) == 0 && r.ContentLength > 0 && !isParsed(r)
+	return len(body) == 0 && hadBody(r) && !isParsed(r)
+}
+
+// hadBody asks the marker about a body of unknown length, which looks like an empty one once it has been read.
+func hadBody(r *http.Request) bool {
+	m, isMarked := r.Context().Value(markerKey{}).(*marker)
+	return r.ContentLength > 0 || isMarked && m.hasBody.Load()
+}
+
+type watchedBody struct {
+	io.ReadCloser
+	marker *marker
+}
+
+func (b watchedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.marker.hasBody.CompareAndSwap(false, n > 0)
+	return n, err
 }
 
 func reportConsumed(r *http.Request) *outcome {

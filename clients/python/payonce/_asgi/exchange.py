@@ -207,7 +207,7 @@ class Exchange:
             raise RefusedError("body_too_large")
         if not self._has_body:
             raise RefusedError("body_malformed")
-        if length and not self._body:
+        if not self._body and (length or (self._passage and self._passage.has_body)):
             raise RuntimeError("earlier middleware has consumed the body, so retries cannot be compared")
         return bytes(self._body)
 

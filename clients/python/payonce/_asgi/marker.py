@@ -19,10 +19,12 @@ class Passage(Departure):
     def __init__(self, scope: Scope, receive: Receive, send: Send) -> None:
         super().__init__()
         self.is_claimed = self._is_replaced = False
+        self.has_body: bool = bool((outer := find_passage(scope)) and outer.has_body)  # known even without Content-Length
         self._scope, self._receive, self._send, self._has_passed = scope, receive, send, asyncio.Event()
 
     async def receive(self) -> Message:
         message = await self._receive()
+        self.has_body |= bool(message.get("body"))
         if self.is_claimed and message["type"] == "http.disconnect":
             await self._has_passed.wait()  # otherwise middleware would drop the response to work that is done
         return message
