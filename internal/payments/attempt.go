@@ -62,7 +62,7 @@ func (a *attempt) run(ctx context.Context, recovered bool) Result {
 	defer func() {
 		if !a.lease.Ended() {
 			a.inFlight = a.sent
-			a.finish(ctx, &report{Response: psp.Response{Code: "interrupted"}})
+			a.finish(ctx, &report{Code: "interrupted"})
 		}
 	}()
 	var r *report

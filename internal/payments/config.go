@@ -76,11 +76,8 @@ type Config struct {
 // DefaultConfig returns the settings of a server that was given no flags.
 func DefaultConfig() Config {
 	return Config{
-		Policy: Policy{
-			Lease: 60 * time.Second, TTL: 24 * time.Hour, EventTTL: 30 * 24 * time.Hour, Deadline: 30 * time.Second, Checkout: 24 * time.Hour,
-			AutoRefund: true,
-		},
-		BatchSize: postgres.DefaultBatchSize,
+		Lease: 60 * time.Second, TTL: 24 * time.Hour, EventTTL: 30 * 24 * time.Hour, Deadline: 30 * time.Second,
+		Checkout: 24 * time.Hour, AutoRefund: true, BatchSize: postgres.DefaultBatchSize,
 	}
 }
 

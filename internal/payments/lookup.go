@@ -121,7 +121,7 @@ func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.ChargeResult, 
 	case m.Status != Failed:
 		return closed, nil
 	}
-	spent := report{Response: psp.Response{Verdict: psp.NotFound, Barred: true, Spent: true}, call: closeCall}
+	spent := report{Verdict: psp.NotFound, Barred: true, Spent: true, call: closeCall}
 	_, err := s.recordEvidence(ctx, m, spent.evidence(m), nil)
 	return closed, err
 }

@@ -25,9 +25,7 @@ func (s *Service) examineRejection(ctx context.Context, refund Movement, rejecti
 	switch {
 	case err != nil && remedy == psp.RepayOtherwise:
 		s.log.WarnContext(ctx, "could not query the payment of a rejected refund", "refund_id", refund.ID, "error", err)
-		return report{Response: psp.Response{
-			Verdict: psp.Transient, Spent: rejection.Spent, RequestID: rejection.RequestID, Err: err,
-		}}
+		return report{Verdict: psp.Transient, Spent: rejection.Spent, RequestID: rejection.RequestID, Err: err}
 	case code != "" && remedy != psp.FindEarlierRefund:
 		rejection.Message = strings.TrimSpace(rejection.Code + " " + rejection.Message)
 		rejection.Code, rejection.refund.Again = code, false

@@ -153,8 +153,8 @@ func (p *Provider) precreate(ctx context.Context, trade sdk.Trade, request psp.C
 		return psp.Response{Err: errors.New("alipay: the response has no code to scan")}.ForCharge()
 	case !failed:
 		return psp.ChargeResult{
-			Response: psp.Response{Verdict: psp.Pending, Code: string(response.Code)},
-			Next:     map[string]string{"code_url": response.QRCode},
+			Verdict: psp.Pending, Code: string(response.Code),
+			Next: map[string]string{"code_url": response.QRCode},
 		}
 	}
 	return result
@@ -170,8 +170,8 @@ func (p *Provider) Query(ctx context.Context, trade psp.Trade) (result psp.Charg
 		return result
 	}
 	result = psp.ChargeResult{
-		Response: psp.Response{TradeNo: response.TradeNo, Code: string(response.TradeStatus)},
-		PaidAt:   parseTime(response.SendPayDate), Mark: parseMark(response.PassbackParams),
+		TradeNo: response.TradeNo, Code: string(response.TradeStatus),
+		PaidAt: parseTime(response.SendPayDate), Mark: parseMark(response.PassbackParams),
 	}
 	result.Asked = paid(result, response.TotalAmount).Paid
 	switch response.TradeStatus {

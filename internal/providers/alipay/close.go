@@ -109,10 +109,8 @@ const messageClosed = "the trade was closed unpaid"
 
 func reverse(paid psp.ChargeResult) psp.ChargeResult {
 	return psp.ChargeResult{
-		Response: psp.Response{
-			Verdict: psp.Terminal, TradeNo: paid.TradeNo, RequestID: paid.RequestID,
-			Message: "the buyer paid during the cancel, and Alipay returned the money",
-		},
+		Verdict: psp.Terminal, TradeNo: paid.TradeNo, RequestID: paid.RequestID,
+		Message:  "the buyer paid during the cancel, and Alipay returned the money",
 		Reversed: true,
 	}
 }

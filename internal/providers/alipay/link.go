@@ -32,7 +32,7 @@ func (p *Provider) link(trade sdk.Trade, request psp.ChargeRequest) psp.ChargeRe
 			Verdict: psp.Transient, Err: err, Message: "the link to Alipay could not be signed",
 		}.ForCharge()
 	}
-	return psp.ChargeResult{Response: psp.Response{Verdict: psp.Pending}, Next: map[string]string{name: made}}
+	return psp.ChargeResult{Verdict: psp.Pending, Next: map[string]string{name: made}}
 }
 
 // address is a signed link to Alipay's page.

@@ -34,8 +34,8 @@ func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) (resul
 	}
 	if response.FundChange == "Y" {
 		return psp.RefundResult{
-			Response: psp.Response{Verdict: psp.Succeeded, TradeNo: response.TradeNo, Code: string(response.Code)},
-			Paid:     request.Money,
+			Verdict: psp.Succeeded, TradeNo: response.TradeNo, Code: string(response.Code),
+			Paid: request.Money,
 		}
 	}
 	// This call moved no money. Either an earlier call has already made this refund, or the refund is still in

@@ -134,7 +134,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Ch
 		}.ForCharge()
 	}
 	return psp.ChargeResult{
-		Response:     psp.Response{Verdict: psp.Pending, Code: reported.RespCode},
+		Verdict: psp.Pending, Code: reported.RespCode,
 		PayableUntil: payableUntil(request.ExpiresAt, asked[claimExpiry] != nil),
 		Next:         map[string]string{"payment_url": reported.WebPaymentURL, "payment_token": reported.PaymentToken},
 	}
@@ -198,9 +198,7 @@ func (p *Provider) resolveUsedInvoice(
 	result := p.Query(ctx, psp.Trade{Number: request.Number, Money: request.Money})
 	if result.Verdict == psp.NotFound || result.Verdict == psp.Terminal {
 		return psp.ChargeResult{
-			Response: psp.Response{
-				Verdict: psp.Transient, Spent: true, Code: rejection.RespCode, Message: rejection.RespDesc,
-			},
+			Verdict: psp.Transient, Spent: true, Code: rejection.RespCode, Message: rejection.RespDesc,
 			Collision: psp.InUse,
 		}
 	}

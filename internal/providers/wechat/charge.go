@@ -205,9 +205,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Ch
 	if err := p.checkReady(ctx); err != nil {
 		var refused *core.APIError
 		return psp.ChargeResult{
-			Response: psp.Response{
-				Verdict: psp.Transient, Err: err, Message: "WeChat Pay's platform certificates could not be had",
-			},
+			Verdict: psp.Transient, Err: err, Message: "WeChat Pay's platform certificates could not be had",
 			BuyerUnseen: errors.As(err, &refused) && refused.StatusCode == http.StatusUnauthorized ||
 				errors.As(err, new(sealedError)),
 		}
@@ -218,8 +216,7 @@ func (p *Provider) Charge(ctx context.Context, request psp.ChargeRequest) psp.Ch
 	next, response, err := p.prepay(ctx, request)
 	if err == nil {
 		return annotate(psp.ChargeResult{
-			Response: psp.Response{Verdict: psp.Pending},
-			Next:     next, PayableUntil: payableUntil(request, clock.Now()),
+			Verdict: psp.Pending, Next: next, PayableUntil: payableUntil(request, clock.Now()),
 		}, response)
 	}
 	result := p.failure(ctx, ordering, response, err)
@@ -364,11 +361,9 @@ func (p *Provider) readOrder(
 	}
 	state := text(reported.TradeState)
 	result := annotate(psp.ChargeResult{
-		Response: psp.Response{
-			Verdict: tradeStates[state], TradeNo: text(reported.TransactionId), Code: state,
-			Message: text(reported.TradeStateDesc),
-		},
-		Mark: psp.ParseMark(text(reported.Attach)), PaidAt: parseTime(text(reported.SuccessTime)),
+		Verdict: tradeStates[state], TradeNo: text(reported.TransactionId), Code: state,
+		Message: text(reported.TradeStateDesc),
+		Mark:    psp.ParseMark(text(reported.Attach)), PaidAt: parseTime(text(reported.SuccessTime)),
 		Refunded: state == "REFUND",
 	}, response)
 	result.Asked = paid(result, reported.Amount).Paid

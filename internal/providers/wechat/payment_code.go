@@ -221,10 +221,8 @@ func (p *Provider) reverse(ctx context.Context, trade psp.Trade) psp.CloseResult
 // buyer had paid.
 func reversed(status psp.ChargeResult, trade psp.Trade) psp.ChargeResult {
 	result := psp.ChargeResult{
-		Response: psp.Response{
-			Verdict: psp.Terminal, Code: stateRevoked, TradeNo: cmp.Or(status.TradeNo, trade.TradeNo),
-			RequestID: status.RequestID, Message: "the payment was reversed, and the buyer is not charged",
-		},
+		Verdict: psp.Terminal, Code: stateRevoked, TradeNo: cmp.Or(status.TradeNo, trade.TradeNo),
+		RequestID: status.RequestID, Message: "the payment was reversed, and the buyer is not charged",
 		Reversed: true, Mark: status.Mark,
 	}
 	if result.TradeNo != "" {
