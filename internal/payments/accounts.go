@@ -185,6 +185,6 @@ func ConfirmAccount(ctx context.Context, db guard.DB, account string, provider p
 		return unconfirmed, nil
 	}
 	return "", fmt.Errorf("has changed from %q to %q: these credentials do not show the charge %s (%s): check them with "+
-		"`payonce doctor --ask-providers`, and try again if the provider is down. For another account, see "+
+		"`payonce doctor --ask-providers`, and try again if the provider is down. Otherwise see "+
 		"docs/rotating-keys.md#move-to-another-provider-account", others, id, charge.ID, reason)
 }
