@@ -133,9 +133,13 @@ func (s *stepper) collect() []int64 {
 	return running
 }
 
-// allStuck reports whether every running backend is blocked by an idle session, either directly or through other
-// blocked backends.
+// allStuck reports whether every running backend is blocked by one of the stepper's idle connections, either directly
+// or through other blocked backends. Any other lock ends by itself, such as that of autovacuum on an emptied table.
 func (s *stepper) allStuck(ctx context.Context, running []int64) (bool, error) {
+	isOwn := map[int64]bool{int64(s.observer.PgConn().PID()): true}
+	for _, session := range s.sessions {
+		isOwn[int64(session.conn.PgConn().PID())] = true
+	}
 	blockers := map[int64][]int64{}
 	rows, err := s.observer.Query(ctx, `SELECT pid, pg_blocking_pids(pid) FROM unnest($1::int[]) AS pid`, running)
 	if err != nil {
@@ -154,7 +158,7 @@ func (s *stepper) allStuck(ctx context.Context, running []int64) (bool, error) {
 		for pid, by := range blockers {
 			for _, blocker := range by {
 				_, runs := blockers[blocker]
-				if !runs || stuck[blocker] {
+				if isOwn[blocker] && !runs || stuck[blocker] {
 					stuck[pid] = true
 				}
 			}
