@@ -24,7 +24,8 @@ func (f *fixture) expectChunked(handler http.Handler, body string, want int) {
 	request.TransferEncoding = []string{"chunked"}
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set("Idempotency-Key", f.key)
-	response := must(server.Client().Do(request))
+	response, err := server.Client().Do(request)
+	f.check(err)
 	f.check(response.Body.Close())
 	if response.StatusCode != want {
 		f.t.Fatalf("the body %q got %d, want %d", body, response.StatusCode, want)
