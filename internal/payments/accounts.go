@@ -160,7 +160,9 @@ func (a *accounts) listPrefixes() map[string]string {
 // ConfirmAccount takes the provider's entry of Policy.AccountIDs, and returns the next one. If the entry has another
 // ID, the provider must show the account's latest charge. That charge is known by the provider's own ID, because
 // another account can have a payment with the same merchant reference.
-func ConfirmAccount(ctx context.Context, db guard.DB, account string, provider psp.Provider, served string) (string, error) {
+func ConfirmAccount(
+	ctx context.Context, db guard.DB, account string, provider psp.Provider, served string,
+) (string, error) {
 	id := provider.Policy().AccountID
 	others := strings.Join(slices.DeleteFunc(strings.Split(served, ", "), func(s string) bool { return s == id }), ", ")
 	if others == "" {

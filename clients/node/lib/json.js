@@ -93,8 +93,8 @@ function parse (text) {
     plain += `${text.slice(copied, at)}"${encodeURI(text.slice(at, end))}"`
     copied = end
   }
-  return JSON.parse(plain + text.slice(copied), copied === 0 ? undefined : (_, value) => nameType(value) !== 'Object' ? value
-    : Object.fromEntries(Object.entries(value).map(([name, item]) =>
+  return JSON.parse(plain + text.slice(copied), copied === 0 ? undefined : (_, value) =>
+    nameType(value) !== 'Object' ? value : Object.fromEntries(Object.entries(value).map(([name, item]) =>
       [name.includes('%') ? JSON.parse(decodeURI(name)) : name, item])))
 }
 

@@ -19,7 +19,7 @@ class Passage(Departure):
     def __init__(self, scope: Scope, receive: Receive, send: Send) -> None:
         super().__init__()
         self.is_claimed = self._is_replaced = False
-        self.has_body: bool = bool((outer := find_passage(scope)) and outer.has_body)  # known even without Content-Length
+        self.has_body: bool = bool((outer := find_passage(scope)) and outer.has_body)  # even without Content-Length
         self._scope, self._receive, self._send, self._has_passed = scope, receive, send, asyncio.Event()
 
     async def receive(self) -> Message:
