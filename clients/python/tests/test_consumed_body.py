@@ -7,6 +7,22 @@ from fastapi import Request
 from support import AppTest
 
 
+class ReadFirst:
+    """Passes on an empty body or a copy, as Starlette's BaseHTTPMiddleware does after stream() or body()."""
+
+    def __init__(self, app: Any, keeps_body: bool) -> None:
+        self.app, self.keeps_body = app, keeps_body
+
+    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
+        body = await Request(scope, receive).body()
+        unread = [{"type": "http.request", "body": body if self.keeps_body else b""}]
+
+        async def pass_on() -> Any:
+            return unread.pop() if unread else await receive()
+
+        await self.app(scope, pass_on, send)
+
+
 class ConsumedBodyTest(AppTest):
     def serve(self, keeps_body: bool, has_inner_marker: bool = False) -> None:
         self.start()
@@ -15,17 +31,10 @@ class ConsumedBodyTest(AppTest):
         async def charge() -> None:
             self.charges += 1
 
-        async def read_first(request: Request, call_next: Any) -> Any:
-            if keeps_body:
-                await request.body()
-            else:
-                _ = [chunk async for chunk in request.stream()]
-            return await call_next(request)
-
         self.route()(charge)
         if has_inner_marker:
             self.app.add_middleware(payonce.StoreResponses)
-        self.app.middleware("http")(read_first)
+        self.app.add_middleware(ReadFirst, keeps_body=keeps_body)
 
     async def test_consumed_body_is_not_taken_for_an_empty_one(self) -> None:
         for has_inner_marker in (False, True):
