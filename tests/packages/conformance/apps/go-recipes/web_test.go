@@ -93,9 +93,10 @@ func main() {
 		send("POST", request[0], request[1], "Expose")
 	}
 }`)
+	p.run("go build -o shop main.go") // It prints the modules that it downloads.
 	const exposed = " https://shop.test Idempotency-Replayed,Retry-After "
 	require.Equal(t, "204 https://shop.test Origin,Content-Length,Content-Type,Idempotency-Key []\n"+
-		"409"+exposed+"[]\n201"+exposed+"[]\n201"+exposed+"[true]\n422"+exposed+"[]\n400"+exposed+"[]\n", p.run("go run main.go"))
+		"409"+exposed+"[]\n201"+exposed+"[]\n201"+exposed+"[true]\n422"+exposed+"[]\n400"+exposed+"[]\n", p.run("./shop"))
 }
 
 func TestEcho5(t *testing.T) {
