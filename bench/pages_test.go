@@ -124,8 +124,10 @@ func TestTheComparisonWithTheTextbookGuardFollowsTheFigures(t *testing.T) {
 	require.Contains(t, files[documentFile], "takes 0.40 ms back to back, which is 0.35 ms more")
 	require.Contains(t, files[documentFile], "(0.70 to 0.90) | payonce | 2.40 / 2.60 | 0.95 (0.85 to 1.05) | neither |")
 	require.Contains(t, files[documentFile], "(1.10 to 1.30) | textbook |")
-	require.Contains(t, files["README.md"], "0.5 ms further away, payonce's SQL adds 0.80–0.95 times as much,")
-	require.Contains(t, files["README.zh-CN.md"], "再慢 0.5 ms 时，payonce 的纯 SQL 增加的延迟是它的 0.80–0.95 倍")
+	require.Contains(t, files["README.md"],
+		"0.5 ms further away, payonce's SQL adds 0.80–0.95 times as much, depending on the pace.")
+	require.Contains(t, files["README.zh-CN.md"],
+		"再慢 0.5 ms 时，payonce 的纯 SQL 增加的延迟是它的 0.80–0.95 倍（视请求间隔而定）。")
 }
 
 func TestTheSizingGuideMultipliesTheCostsOfTheNewestCapacity(t *testing.T) {
