@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/payonce/payonce/internal/money"
 )
 
 // Driver decides when things happen, which makes a run repeatable. Its methods may
@@ -120,6 +122,14 @@ func (s *Simulator) Trades() []Trade {
 func (s *Simulator) Act(provider, id, action string) error {
 	_, err := s.act(buyerRequest{Provider: provider, OutTradeNo: id, Action: action})
 	return err
+}
+
+// SetNextPayment gives the next payment this amount and currency, whatever was requested, as if somebody had edited it
+// at the provider. The zero value undoes that. Alipay and WeChat Pay report only CNY.
+func (s *Simulator) SetNextPayment(paid money.Money) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.nextPayment = paid
 }
 
 // SetBuyer changes how buyers respond to the payments offered from now on.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/payonce/payonce/internal/clock"
+	"github.com/payonce/payonce/internal/money"
 )
 
 // Entry is one movement of money.
@@ -164,6 +165,9 @@ func (s *Simulator) nextNumber() string {
 
 // pay moves the buyer's money. The caller holds mu.
 func (s *Simulator) pay(t *trade) {
+	if next := s.nextPayment; next.Amount > 0 {
+		t.amount, t.currency, s.nextPayment = next.Amount, next.Currency, money.Money{}
+	}
 	t.status, t.paidAt = paid, clock.Now()
 	s.record(t, "charge", t.amount, t.paidAt)
 	if observer, ok := s.providers[t.provider].(paymentObserver); ok {

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/payonce/payonce/internal/money"
 )
 
 // Options say how the simulator behaves.
@@ -79,7 +81,8 @@ type Simulator struct {
 	unseen   []undeliveredCode
 	messages []told // merchant webhooks received, oldest first
 
-	listLags map[string]time.Duration // by provider, see SetListLag
+	listLags    map[string]time.Duration // by provider, see SetListLag
+	nextPayment money.Money              // see SetNextPayment
 
 	address atomic.Pointer[string] // the host of the first request
 

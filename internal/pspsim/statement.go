@@ -118,6 +118,10 @@ func (s *Simulator) bookingsOf(t *trade) []booking {
 	case differsLate:
 		day := t.paidAt.In(zones[t.provider])
 		payment.at = time.Date(day.Year(), day.Month(), day.Day()+1, 0, 0, 1, 0, zones[t.provider])
+	case differsRefundInvented:
+		number := inventedNumber(t.tradeNo, t.differs)
+		made := refund{number: number, ownNumber: number, amount: t.amount / 5, at: t.paidAt.Add(time.Second)}
+		all = append(all, booking{trade: t, kind: bookedRefund, refund: made, at: made.at, amount: -made.amount})
 	case differsDisputed:
 		all = append(all, booking{trade: t, kind: bookedDispute, at: t.paidAt.Add(time.Second), amount: -t.amount})
 	}

@@ -26,6 +26,8 @@ type Difference struct {
 	//   - "late" books the payment on the next day.
 	//   - "disputed" books a chargeback, at Stripe and 2C2P.
 	//   - "refunded" returns half of the payment, like a refund made in the provider's dashboard.
+	//   - "refund_invented" lists a refund of a fifth of the payment, which nobody made.
+	//   - "none" corrects the statements again.
 	//
 	// Three more values stand for events that are normal at a provider:
 	//   - "coupon" makes the merchant fund a tenth of the payment, at Alipay and WeChat Pay.
@@ -36,21 +38,23 @@ type Difference struct {
 
 // These are the values of Difference.Difference.
 const (
-	differsMissing       = "missing"
-	differsAmount        = "amount"
-	differsFee           = "fee"
-	differsLate          = "late"
-	differsRefundMissing = "refund_missing"
-	differsDisputed      = "disputed"
-	differsRefunded      = "refunded"
-	differsCoupon        = "coupon"
-	differsConverted     = "converted"
-	differsDebitFailed   = "debit_failed"
+	differsMissing        = "missing"
+	differsAmount         = "amount"
+	differsFee            = "fee"
+	differsLate           = "late"
+	differsRefundMissing  = "refund_missing"
+	differsDisputed       = "disputed"
+	differsRefunded       = "refunded"
+	differsCoupon         = "coupon"
+	differsConverted      = "converted"
+	differsDebitFailed    = "debit_failed"
+	differsRefundInvented = "refund_invented"
+	differsNone           = "none"
 )
 
 var differences = []string{
 	differsMissing, differsAmount, differsFee, differsLate, differsRefundMissing, differsDisputed, differsRefunded,
-	differsCoupon, differsConverted, differsDebitFailed,
+	differsCoupon, differsConverted, differsDebitFailed, differsRefundInvented, differsNone,
 }
 
 // differenceProviders restricts some discrepancies to certain providers. The others work at every provider.
@@ -136,9 +140,15 @@ type Payment struct {
 	Mark string `json:"mark"`
 	// At is the payment time. Zero means now.
 	At time.Time `json:"at"`
+	// Subject is what the payment is for. It may be empty.
+	Subject string `json:"subject"`
+	// Notifies makes the provider send the payment's webhook: at Stripe to its endpoints, and elsewhere to NotifyURL or
+	// else to the configured server.
+	Notifies  bool   `json:"notifies"`
+	NotifyURL string `json:"notify_url"`
 }
 
-// Pay books a payment and returns the provider's transaction ID. It sends no webhook.
+// Pay books a payment and returns the provider's transaction ID.
 func (s *Simulator) Pay(p Payment) (tradeNo string, err error) {
 	if err := s.checkProvider(p.Provider); err != nil {
 		return "", err
@@ -153,7 +163,8 @@ func (s *Simulator) Pay(p Payment) (tradeNo string, err error) {
 	}
 	t := &trade{
 		tradeKey: tradeKey{p.Provider, p.OutTradeNo}, outTradeNo: p.OutTradeNo, tradeNo: s.nextNumber(), amount: p.Amount,
-		currency: p.Currency, subject: "Green tea, \"large\" 🍵", attach: p.Mark,
+		currency: p.Currency, subject: cmp.Or(p.Subject, "Green tea, \"large\" 🍵"), attach: p.Mark,
+		notifyURL: p.NotifyURL,
 	}
 	if own, ok := s.providers[p.Provider].(interface{ paidElsewhere(t *trade) }); ok {
 		own.paidElsewhere(t)
@@ -165,6 +176,9 @@ func (s *Simulator) Pay(p Payment) (tradeNo string, err error) {
 	}
 	t.createdAt = t.paidAt
 	s.record(t, bookedPayment, t.amount, t.paidAt)
+	if p.Notifies {
+		s.announce(t, event{kind: eventPaid})
+	}
 	return t.tradeNo, nil
 }
 
