@@ -12,15 +12,16 @@ const (
 	listUnsettledOrders = `
 SELECT array_agg(DISTINCT ARRAY[r.merchant, r.order_id]) FROM payments.returns AS r WHERE r.excess IS NULL`
 
+	// The order of a held payment may not exist.
 	lockUnsettledOrder = `
-SELECT NOT o.withheld AND o.refused_at IS NULL AND o.status <> 'refunded', clock_timestamp()
-  FROM payments.orders AS o WHERE o.merchant = $1::text AND o.order_id = $2::text FOR NO KEY UPDATE`
+SELECT (NOT o.withheld AND o.refused_at IS NULL AND o.status <> 'refunded') IS TRUE, clock_timestamp()
+  FROM payments.lock_order(p_merchant => $1::text, p_order_id => $2::text) AS o`
 
 	// dropNewEvents runs under the order's lock, so it finds only the events of its own transaction.
 	dropNewEvents = `
 WITH dropped AS (
     DELETE FROM payments.outbox AS e WHERE e.merchant = $1::text AND e.order_id = $2::text AND e.created_at >= $3)
-SELECT o.withheld FROM payments.orders AS o WHERE o.merchant = $1::text AND o.order_id = $2::text`
+SELECT bool_or(o.withheld) IS TRUE FROM payments.orders AS o WHERE o.merchant = $1::text AND o.order_id = $2::text`
 )
 
 // settleAccounts brings the cases and debts of stored payments in line with their new accounts. It sends no event, so
@@ -47,7 +48,7 @@ func settleAccounts(ctx context.Context, m Migrator) error {
 			return tx.QueryRow(ctx, dropNewEvents, merchant, id, lockedAt).Scan(&isWithheld)
 		})
 		if err == nil && wasDeliverable && isWithheld {
-			m.report("order %q of merchant %q is not deliverable: its money has gone back", id, merchant)
+			m.report("order %q of merchant %q is not deliverable: its money is missing or may have gone back", id, merchant)
 		}
 	}
 	if err != nil {

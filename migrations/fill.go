@@ -41,7 +41,8 @@ UPDATE payments.orders AS o
            SELECT CASE WHEN o.status = 'processing' AND bool_or(m.due_at IS NOT NULL) THEN 'paid' ELSE o.status END
                   || coalesce(' ' || string_agg(DISTINCT m.provider, ' '), '')
              FROM payments.movements AS m
-            WHERE m.merchant = o.merchant AND m.order_id = o.order_id AND (m.kind = 'charge') IS TRUE) END,
+            WHERE m.merchant = o.merchant AND m.order_id = o.order_id
+              AND (m.kind = 'charge' AND m.held IS NULL) IS TRUE) END,
        uneventful = coalesce(o.uneventful,
            NOT EXISTS (SELECT FROM payments.movements AS m
                         WHERE m.merchant = o.merchant AND m.order_id = o.order_id AND (m.kind <> 'charge') IS TRUE

@@ -21,7 +21,8 @@ func requireTrueLists(t *testing.T, conn *pgx.Conn) {
 	const name = "SELECT concat_ws(' ', s, p, o.order_id)"
 	want := listTexts(t, conn, name+filters+`payments.orders AS o
 		WHERE o.merchant = 'shop' AND o.status = coalesce(s, o.status) AND (p IS NULL OR o.order_id IN (
-		      SELECT m.order_id FROM payments.movements AS m WHERE m.kind = 'charge' AND m.provider = p))`)
+		      SELECT m.order_id FROM payments.movements AS m WHERE m.kind = 'charge' AND m.provider = p
+		         AND to_jsonb(m) ->> 'held' IS NULL))`)
 	require.NotEmpty(t, want)
 	require.ElementsMatch(t, want, listTexts(t, conn,
 		name+filters+"payments.list_orders('shop', p_status => s, p_provider => p, p_limit => 1000) AS o"))
@@ -76,7 +77,7 @@ func TestUpgradeLimitsStoredExpiries(t *testing.T) {
 	require.Equal(t, []string{"9999-12-31 08:00:00+08"}, listTexts(t, conn, `
 		SELECT expires_at::text FROM payments.orders WHERE order_id IN ('new', 'waiting')
 		UNION SELECT due_at::text FROM payments.orders WHERE order_id = 'new'
-		UNION SELECT payable_until::text FROM payments.movements WHERE order_id = 'waiting'`))
+		UNION SELECT payable_until::text FROM payments.movements WHERE order_id = 'waiting' AND held IS NULL`))
 }
 
 // The previous release serves during the fill, so its lists must be whole at every moment.

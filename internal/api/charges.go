@@ -38,9 +38,13 @@ type chargeBody struct {
 	// AdviceCode is the provider's advice on retrying a declined charge.
 	AdviceCode string `json:"advice_code,omitempty"`
 	// SavedMethod is the provider's ID of the payment method that the charge has saved.
-	SavedMethod string            `json:"saved_payment_method,omitempty"`
-	CreatedAt   time.Time         `json:"created_at"`
-	Metadata    map[string]string `json:"metadata,omitempty"`
+	SavedMethod string `json:"saved_payment_method,omitempty"`
+	// Held says why this payment matches no request. It pays no order, although it has succeeded.
+	Held string `json:"held,omitempty"`
+	// AmountUnknown says that the provider has not reported the amount of this held payment.
+	AmountUnknown bool              `json:"amount_unknown,omitempty"`
+	CreatedAt     time.Time         `json:"created_at"`
+	Metadata      map[string]string `json:"metadata,omitempty"`
 }
 
 func chargeBodyOf(charge payments.Movement) chargeBody {
@@ -51,6 +55,7 @@ func chargeBodyOf(charge payments.Movement) chargeBody {
 		Number: charge.Number, PayableUntil: until.UTC(), NextAction: next, FailureCode: charge.FailureCode, CreatedAt: charge.CreatedAt.UTC(),
 		DebitInProgress: charge.Debiting, AwaitingFunds: charge.Submitted, Metadata: charge.Metadata,
 		AdviceCode: charge.Advice, SavedMethod: charge.SavedMethod, ProviderMessage: charge.FailureMessage,
+		Held: charge.Held, AmountUnknown: charge.AmountUnknown,
 	}
 }
 

@@ -1547,6 +1547,10 @@ components:
         provider_message: { type: string, description: The provider's explanation. It is erased with the order's data. }
         advice_code: { type: string, description: 'Stripe''s advice after a decline: try_again_later, do_not_try_again or confirm_card_data.' }
         saved_payment_method: { type: string, description: 'The card that a successful charge with setup_future_usage has saved. Send it as payment_method. It is absent if the buyer paid in another way.' }
+        held:
+          type: string
+          description: Why this payment matches no request, as a kind of case. It pays no order, and is no sale.
+        amount_unknown: { type: boolean, description: The provider has not reported the amount of this held payment. }
         created_at: { type: string, format: date-time }
     ImportRequest:
       type: object

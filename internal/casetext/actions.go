@@ -79,7 +79,10 @@ func actionOf(c Case) Action {
 func revise(c Case, action Action, todo i18n.Text) (Action, i18n.Text) {
 	remedy := providers.Describe(c.provider()).DecideRefundRemedy(c.failureCode())
 	revised, isRevised := revisedSteps[action]
+	fromAccount, isFromAccount := c.State.adviseFromAccount(action)
 	switch {
+	case fromAccount == undoWriteOff:
+		action, todo = CheckTransfers, fromAccount
 	case c.rulesOutExtraRefund() && action == ComparePayments:
 		todo = compareRejectedExtra
 	case (action == RefundAgain || c.rulesOutExtraRefund()) && remedy == psp.FindEarlierRefund:
@@ -87,6 +90,8 @@ func revise(c Case, action Action, todo i18n.Text) (Action, i18n.Text) {
 	case action == RefundAgain && (remedy == psp.RepayOtherwise || c.fact("cause") == "redirected"),
 		c.rulesOutExtraRefund(), action == RepayOutside && c.State.Follows == Debt:
 		action, todo = RepayOutside, repayInsteadOfRefund
+	case isFromAccount:
+		todo = fromAccount
 	case c.Kind == "refund_undelivered" && c.State != nil && c.State.Follows == Debt && c.State.Owed == 0:
 		todo = takeBackRefund
 	case action == DecideHold:

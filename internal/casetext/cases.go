@@ -213,6 +213,14 @@ var cases = map[string]advice{
 		"The payment had a refund when it was reported, so your shop was never told to deliver.",
 		"得知该笔付款时已有退款，因此从未通知店铺发货。",
 	}),
+	"order_held/amount_mismatch": describeHold(i18n.Text{
+		"It was recorded as paid, but {provider} reports a payment of another amount.",
+		"订单曾记为已支付，但{provider}报告的付款金额与之不符。",
+	}),
+	"order_held/written_off": describeHold(i18n.Text{
+		"Money went back after a write-off, and the records do not say whether the buyer also got a transfer.",
+		"核销之后又有款项退回，现有记录无法说明买家是否还收到过转账。",
+	}),
 	"refunded_twice": {
 		i18n.Text{"Possibly refunded twice", "可能重复退款"},
 		i18n.Text{
@@ -264,17 +272,17 @@ var cases = map[string]advice{
 			"请暂缓发货。请在{portal}查询该笔付款[（交易号{trade_no}）]。\n关闭本事项。",
 		},
 	},
-	"unverified_payment": {
-		i18n.Text{"Payment of unclear origin", "付款来源待核实"},
-		i18n.Text{
-			"A payment under this order's number may belong to another system on the same provider account, or its refund may have been lost with the database's last commits. payonce refunds nothing.",
-			"使用该订单号的一笔付款可能属于同一支付账户下的其他系统，或其退款记录已随数据库最近的提交丢失，因此不会自动退款。",
-		},
-		i18n.Text{
-			"Check the buyer, the goods and the refunds of each payment of this order, starting in {portal}[ with {trade_no}].\nLeave another system's payment alone. Money should go back only if your own buyer paid twice, or after the order closed.\nClose this case.",
-			"请核对该订单每笔付款的买家、商品和退款记录，先在{portal}查询[交易号{trade_no}]。\n属于其他系统的付款请勿处理；仅当确为您的买家重复付款或在订单关闭后付款时才应退回。\n关闭本事项。",
-		},
-	},
+	"unverified_payment": describeHeldPayment(i18n.Text{"Payment of unclear origin", "付款来源待核实"}, i18n.Text{
+		"A payment under this order's number may belong to another system on the same provider account, or its " +
+			"refund may have been lost with the database's last commits. payonce refunds nothing.",
+		"使用该订单号的一笔付款可能属于同一支付账户下的其他系统，或其退款记录已随数据库最近的提交丢失，因此不会自动退款。",
+	}, i18n.Text{
+		"Check the buyer, the goods and the refunds of each payment of this order, starting in {portal}[ with " +
+			"{trade_no}]. Leave another system's payment alone. Money should go back only if your own buyer paid " +
+			"twice, or after the order closed.",
+		"请核对该订单每笔付款的买家、商品和退款记录，先在{portal}查询[交易号{trade_no}]。" +
+			"属于其他系统的付款请勿处理；仅当确为您的买家重复付款或在订单关闭后付款时才应退回。",
+	}),
 	"payment_not_found": {
 		i18n.Text{"Lost payment not found", "未找到丢失的付款"},
 		i18n.Text{
@@ -345,17 +353,14 @@ var cases = map[string]advice{
 			"请[在{respond_by}前]登录{portal}答复：提交发货凭证，以及退款或线下退款的凭证。全额退款也能结束查询，但如果已通过其他方式退款给买家，请勿再退。\n请勿手动关闭本事项：查询结束后它会自动关闭。",
 		},
 	},
-	"amount_mismatch": {
-		i18n.Text{"Wrong amount paid", "付款金额不符"},
-		i18n.Text{
-			"{provider} reports a payment[ of {amount}] that does not match what the order costs. The order does not count as paid.",
-			"{provider}报告的付款[{amount}]与订单金额不符，订单未记为已支付。",
-		},
-		i18n.Text{
-			"Look the payment[ {trade_no}] up in {portal}.\nIf the buyer paid it for this order, refund it there and have the buyer order again. If it belongs to another shop or a test system, just close this case.",
-			"请在{portal}查询该笔付款[（交易号{trade_no}）]。\n若确为本订单付款，请在该平台退款并请买家重新下单；若属于其他店铺或测试系统，直接关闭本事项即可。",
-		},
-	},
+	"amount_mismatch": describeHeldPayment(i18n.Text{"Wrong amount paid", "付款金额不符"}, i18n.Text{
+		"{provider} reports a payment[ of {amount}] that does not match what the order costs. " +
+			"It does not pay the order.",
+		"{provider}报告的付款[{amount}]与订单金额不符，该笔付款未计入订单。",
+	}, i18n.Text{
+		"Look the payment[ {trade_no}] up in {portal}: check whether your buyer made it, and what is left of it.",
+		"请在{portal}查询该笔付款[（交易号{trade_no}）]，核实是否为您的买家所付，以及剩余金额。",
+	}),
 	"amount_mismatch/short": {
 		i18n.Text{"Too little was transferred", "转账金额不足"},
 		i18n.Text{
@@ -370,44 +375,35 @@ var cases = map[string]advice{
 				"否则请在{portal}查询该笔付款[（交易号{trade_no}）]，从客户余额中退回款项，再关闭本事项。",
 		},
 	},
-	"earlier_payment": {
-		i18n.Text{"Payment older than the order", "付款早于订单"},
-		i18n.Text{
-			"A payment[ of {amount}][ with {provider}] came in under this order's number, but it was made before the order. It was not counted.",
-			"收到一笔使用该订单号的付款[{amount}][（{provider}）]，但付款时间早于订单，因此未计入。",
-		},
-		i18n.Text{
-			"Check the payment[ {trade_no}] in {portal}. If your earlier system took it for this order, have it " +
-				"imported with payonce orders import, and keep this case open. Otherwise it is another program's.",
-			"请在{portal}核实[（交易号{trade_no}）]。若是旧系统为该订单收取的款项，请技术人员用 payonce orders import 导入，不要关闭本事项；" +
-				"否则它属于共用同一商户号的其他系统。",
-		},
-	},
-	"unknown_order": {
-		i18n.Text{"Payment without an order", "付款无对应订单"},
-		i18n.Text{
-			"Somebody paid[ {amount}][ with {provider}] for order {order}, which does not exist here.",
-			"收到订单{order}的付款[{amount}][（{provider}）]，但本系统中没有该订单。",
-		},
-		i18n.Text{
-			"If your earlier system began this payment, have it imported with payonce orders import. " +
-				"If another program uses the same merchant account, the payment is its own: close this case. " +
-				"Otherwise look for the order in your shop and deliver it, or refund the payment[ {trade_no}] in {portal}.",
-			"若该付款由旧系统发起，请技术人员用 payonce orders import 导入。" +
-				"若有其他系统共用同一商户号，该付款属于对方，直接关闭本事项即可；否则请在店铺后台查找该订单并发货，或在{portal}退回该笔付款[（交易号{trade_no}）]。",
-		},
-	},
-	"unknown_charge": {
-		i18n.Text{"Payment that we did not start", "非本系统发起的付款"},
-		i18n.Text{
-			"Somebody paid[ {amount}][ with {provider}] for this order, but not through payonce. It was not counted.",
-			"该订单收到一笔非本系统发起的付款[{amount}][（{provider}）]，未计入订单。",
-		},
-		i18n.Text{
-			"If the order is paid otherwise, refund this payment[ {trade_no}] in {portal}. If not, deliver the order or refund the payment.",
-			"若订单已通过其他方式付款，请在{portal}退回该笔付款[（交易号{trade_no}）]；否则请发货或退款。",
-		},
-	},
+	"earlier_payment": describeHeldPayment(i18n.Text{"Payment older than the order", "付款早于订单"}, i18n.Text{
+		"A payment[ of {amount}][ with {provider}] came in under this order's number, but it was made before the " +
+			"order. It was not counted.",
+		"收到一笔使用该订单号的付款[{amount}][（{provider}）]，但付款时间早于订单，因此未计入。",
+	}, i18n.Text{
+		"Check the payment[ {trade_no}] in {portal}. If your earlier system took it for this order, have it " +
+			"imported with payonce orders import, and keep this case open. Otherwise it is another program's.",
+		"请在{portal}核实[（交易号{trade_no}）]。若是旧系统为该订单收取的款项，请技术人员用 payonce orders import 导入，不要关闭本事项；" +
+			"否则它属于共用同一商户号的其他系统。",
+	}),
+	"unknown_order": describeHeldPayment(i18n.Text{"Payment without an order", "付款无对应订单"}, i18n.Text{
+		"Somebody paid[ {amount}][ with {provider}] for order {order}, which did not exist here.",
+		"收到订单{order}的付款[{amount}][（{provider}）]，但本系统中当时没有该订单。",
+	}, i18n.Text{
+		"If your earlier system began this payment[ ({trade_no})], have it imported with payonce orders import. " +
+			"If another program uses the same merchant account, the payment is its own. " +
+			"Otherwise look for the order in your shop, and decide whether to deliver it.",
+		"若该付款[（交易号{trade_no}）]由旧系统发起，请技术人员用 payonce orders import 导入。" +
+			"若有其他系统共用同一商户号，该付款属于对方；否则请在店铺后台查找该订单，并决定是否发货。",
+	}),
+	"unknown_charge": describeHeldPayment(i18n.Text{"Payment that we did not start", "非本系统发起的付款"}, i18n.Text{
+		"Somebody paid[ {amount}][ with {provider}] for this order, but not through payonce. It was not counted.",
+		"该订单收到一笔非本系统发起的付款[{amount}][（{provider}）]，未计入订单。",
+	}, i18n.Text{
+		"Check the payment[ {trade_no}] in {portal}. If it is your buyer's and the order is unpaid, have it " +
+			"imported with payonce orders import, which pays the order.",
+		"请在{portal}核实该笔付款[（交易号{trade_no}）]。若确为您的买家所付且订单尚未支付，" +
+			"请技术人员用 payonce orders import 导入，订单随即记为已支付。",
+	}),
 	"unknown_payment": {
 		i18n.Text{"Paid, but not recorded here", "已付款但本系统无记录"},
 		i18n.Text{
@@ -439,6 +435,17 @@ var cases = map[string]advice{
 			"{provider}[ {day}]的账单金额与本系统不一致[：账单为{amount}，本系统为{known}]。",
 		},
 		i18n.Text{"Look the payment[ {trade_no}] up in {portal}: one of the two amounts is wrong.", "请在{portal}核对该笔付款[（交易号{trade_no}）]，两个金额中有一个不正确。"},
+	},
+	"other_amount/report": {
+		i18n.Text{"Amounts differ", "金额不一致"},
+		i18n.Text{
+			"{provider} now reports {amount} for a payment that it had reported with another amount.",
+			"{provider}现在报告该笔付款的金额为{amount}，与此前报告的不一致。",
+		},
+		i18n.Text{
+			"Look the payment[ {trade_no}] up in {portal}: one of the two amounts is wrong.",
+			"请在{portal}核对该笔付款[（交易号{trade_no}）]，两个金额中有一个不正确。",
+		},
 	},
 	"unknown_refund": {
 		i18n.Text{"Refunded outside payonce", "在渠道后台退款"},
@@ -614,7 +621,10 @@ func Describe(locale i18n.Locale, c Case) Advice {
 		"reason": explainDispute(locale, c.fact("reason")), "why": c.explainFailure(locale),
 	}
 	if c.hasUnknownRemainder() {
-		facts["amount"], facts["unknown_remainder"] = "", remainderIsUnknown[locale.Language]
+		facts["unknown_remainder"] = remainderIsUnknown[locale.Language]
+		if c.State == nil || !c.State.IsHeld { // A held payment's case has what was paid, and not what is left.
+			facts["amount"] = ""
+		}
 	}
 	if !c.Resolved {
 		facts["owed"] = facts["amount"]

@@ -11,6 +11,8 @@ type State struct {
 	// Action is what the operator should do. It is empty if the default action for this kind of case applies.
 	Action      Action `json:"action,omitempty"`
 	OrderAmount int64  `json:"order_amount"`
+	// Paid is the amount of the payment that the case is about.
+	Paid int64 `json:"paid"`
 	// Returned is the amount that is refunded, being refunded or disputed. It counts only the payment that paid the
 	// order, not extra payments.
 	Returned int64 `json:"returned"`
@@ -23,6 +25,11 @@ type State struct {
 	CanDeliver bool    `json:"can_deliver,omitempty"`
 	// WrittenOff is what staff have written off of the payment that the case is about.
 	WrittenOff int64 `json:"written_off,omitempty"`
+	// Replaced is the part of WrittenOff that returned money has replaced. Refundable is what a refund may take.
+	Replaced   int64 `json:"replaced,omitempty"`
+	Refundable int64 `json:"refundable,omitempty"`
+	// IsHeld means that the payment matches no request.
+	IsHeld bool `json:"held,omitempty"`
 	// Extra is set only if the case is about an extra payment.
 	Extra Extra `json:"extra,omitempty"`
 	// Retrying means that a refund of the debt has no result yet.
@@ -80,8 +87,15 @@ func (s *State) addFacts(locale i18n.Locale, c Case, facts i18n.Facts) {
 	}
 	facts["returned"], facts["later"] = locale.Money(s.Returned, c.Currency), locale.Money(s.Later, c.Currency)
 	gone := s.Refunded + s.Disputed
-	facts["gone"], facts["left"] = locale.Money(gone, c.Currency), locale.Money(max(s.OrderAmount-gone, 0), c.Currency)
+	facts["gone"], facts["left"] = locale.Money(gone, c.Currency), locale.Money(max(s.Paid-gone, 0), c.Currency)
 	facts["later_refunds"] = strings.Join(s.LaterRefunds, ", ")
+	if s.Owed > 0 {
+		facts["debt"] = locale.Money(s.Owed, c.Currency)
+		facts["owed"] = facts["debt"]
+	}
+	if s.AtStake > 0 && !(s.IsHeld && c.fact("amount") == "") {
+		facts["at_stake"] = locale.Money(s.AtStake, c.Currency)
+	}
 	if s.WrittenOff > 0 {
 		facts["written_off"] = locale.Money(s.WrittenOff, c.Currency)
 	}

@@ -182,7 +182,7 @@ A response that a client could not read, such as invalid JSON, is refused.
 	flags := cmd.Flags()
 	flags.BoolVar(&moved, "moved", false, "the provider moved the money")
 	flags.BoolVar(&refused, "refused", false, "the provider declined")
-	flags.StringVar(&decision.TradeNo, "trade-no", "", "the provider's transaction ID")
+	flags.StringVar(&decision.TradeNo, "trade-no", "", "the provider's transaction ID, kept only for searches")
 	flags.StringVar(&decision.Code, "code", "operator", "the provider's code, with --refused")
 	flags.IntVar(&status, "status", 0, "status of the response, 200 to 599")
 	flags.StringVar(&bodyFile, "body-file", "", "file with the body of the response")

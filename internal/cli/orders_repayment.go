@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
@@ -71,7 +72,7 @@ func newOrdersRecordRepayment() *cobra.Command {
 		Use:   "record-repayment ORDER AMOUNT --reference REFERENCE --reason WHY",
 		Short: "Record that the buyer was repaid outside the provider",
 		Long: `Records money that you have sent to the buyer yourself, such as by bank transfer.
-AMOUNT is a decimal in the order's currency, such as 12.34. It counts as a refund
+AMOUNT is a decimal in the payment's currency, such as 12.34. It counts as a refund
 of the payment that is owed or written off, or else of the order's own, and pays
 its debt first. For the order's own payment, the shop gets refund_notice. It
 replaces a queued refund of that amount, or else the newest failed one. No money
@@ -97,10 +98,14 @@ no such paid order, --charge is needed, or the amount or reference is refused.`,
 
 func (c *repaymentCommand) record(cmd *cobra.Command, args []string) error {
 	order, repayment := c.order, c.repayment
-	amount, err := money.ParseDecimal(args[0], order.Currency)
+	currency := order.FindCurrency(repayment.ChargeID)
+	if currency == "" {
+		return exitError{exitRefused, errors.New("the order has payments in several currencies: name one with --charge")}
+	}
+	amount, err := money.ParseDecimal(args[0], currency)
 	if err != nil || amount.Amount < 1 {
 		return exitError{exitRefused,
-			fmt.Errorf("AMOUNT must be a decimal above zero in %s, not %q", order.Currency, args[0])}
+			fmt.Errorf("AMOUNT must be a decimal above zero in %s, not %q", currency, args[0])}
 	}
 	if repayment.Amount = amount.Amount; c.again {
 		repayment.Reversals = new(order.CountReversals(repayment.Reference))
@@ -131,17 +136,17 @@ func describeRepayment(cmd *cobra.Command, order operator.Order, repayment opera
 	}
 	if pending > 0 {
 		cmd.PrintErrf("Warning: %s of this payment is still being refunded. If that succeeds, the buyer is repaid "+
-			"twice, and a case opens.\n", i18n.Locale{}.Money(pending, order.Currency))
+			"twice, and a case opens.\n", i18n.Locale{}.Money(pending, account.Currency))
 	}
 	if account.MayBeRepaid() {
 		cmd.PrintErrln("Warning: the provider reports that money has gone back already. Check its dashboard.")
 	}
 	if account.WrittenOff > 0 {
-		cmd.PrintErrf("Warning: %s is written off, and counts as returned already. If that was this transfer, "+
-			"run `payonce cases reopen` first.\n", amount(account.WrittenOff, order.Currency))
+		cmd.PrintErrf("Warning: %s is written off. If that was this transfer, run `payonce cases reopen` first, "+
+			"or it goes on lowering what can be refunded.\n", amount(account.WrittenOff, account.Currency))
 	}
 	return terminal.Sanitize(fmt.Sprintf("Record that %s of %s %s went back to the buyer.",
-		i18n.Locale{}.Money(repayment.Amount, order.Currency), which, order.ID))
+		i18n.Locale{}.Money(repayment.Amount, account.Currency), which, order.ID))
 }
 
 func newOrdersReverseRepayment() *cobra.Command {

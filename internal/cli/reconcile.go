@@ -155,7 +155,7 @@ func printInquiries(cmd *cobra.Command, found []payments.Inquiry, disputes int, 
 		summary = "the round is incomplete"
 	}
 	if disputes > 0 {
-		summary = fmt.Sprintf("dispute events recorded: %d; see payonce cases list", disputes)
+		summary = fmt.Sprintf("refund and dispute events recorded: %d", disputes)
 	}
 	if len(lines) == 0 {
 		return printRecords(cmd, lines, printLine(summary))

@@ -77,7 +77,7 @@ func (v *visit) warnOfCases(order operator.Order) []string {
 	var warnings []string
 	for _, account := range order.Payments {
 		if account.Awaited > 0 {
-			warnings = append(warnings, v.text("warn_awaited_refund", v.locale().Money(account.Awaited, order.Currency)))
+			warnings = append(warnings, v.text("warn_awaited_refund", v.locale().Money(account.Awaited, account.Currency)))
 		}
 	}
 	for _, one := range order.Cases {

@@ -48,8 +48,11 @@ func (c *Console) recordRepayment(v *visit) error {
 		v.repayment = form
 		return v.orderPage(status, order, newRefundForm())
 	}
-	amount, err := readAmount(form.Amount, order.Currency)
+	currency := order.FindCurrency(form.ChargeID)
+	amount, err := readAmount(form.Amount, currency)
 	switch {
+	case currency == "":
+		return refuse(http.StatusConflict, v.text("repayment_refused.charge_needed"))
 	case err != nil || amount.Amount < 1:
 		return refuse(http.StatusUnprocessableEntity, v.text("refund_unclear"))
 	case form.Reference == "" || utf8.RuneCountInString(form.Reference) > operator.MaxRepaymentReference:
@@ -128,10 +131,12 @@ var repaymentTexts = map[string]i18n.Text{
 		"支付渠道显示已有款项退回。请先在其商户后台核实，再决定是否转账。",
 	},
 	"repayment_warn_written_off": {
-		"%s is written off, and counts as returned already. If that was this transfer, undo the write-off first.",
-		"已核销的 %s 已视为退回。如果那就是这笔转账，请先撤销核销。",
+		"%s is written off. If that was this transfer, undo the write-off first, " +
+			"or it goes on lowering what can be refunded.",
+		"已核销 %s。如果那就是这笔转账，请先撤销核销，否则可退金额会继续因此减少。",
 	},
 	"repayment_amount":         {"Amount repaid, in %s", "已退金额（%s）"},
+	"repayment_currency":       {"the currency of that payment", "该笔付款的币种"},
 	"repayment_reference":      {"Reference, such as the bank's number of the transfer", "凭证号，例如银行转账流水号"},
 	"repayment_reason":         {"Why? It stays on record, so enter no personal data.", "原因（将永久保存，请勿填写个人信息）"},
 	"repayment_check":          {"Check the repayment…", "核对线下退款…"},

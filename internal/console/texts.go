@@ -211,6 +211,7 @@ var texts = map[string]i18n.Text{
 	"state.partially_refunded": {"partially refunded", "部分退款"},
 	"state.refunded":           {"refunded", "已退款"},
 	"state.closed":             {"closed", "已关闭"},
+	"state.unmatched":          {"held", "暂扣"},
 	"state.dispute":            {"dispute", "拒付"},
 	"state.disputed":           {"disputed", "买家拒付"},
 	"stock.free":               {"free", "未占用"},

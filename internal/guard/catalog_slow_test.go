@@ -23,7 +23,7 @@ func TestPLpgSQLCheck(t *testing.T) {
 	require.Equal(t, []string{
 		"advance_counters", "build_node_source", "claim_order_lookup", "decide_attempt", "decide_charge", "get_node_role", "is_distributed", "is_local", "list_due",
 		"list_due_merchants", "list_due_refusals", "list_expired_orders", "list_nodes", "operator_list", "operator_movements", "operator_orders", "operator_search", "purge_batch", "run_on_workers",
-		"schedule_purge", "settle_cases", "track_recovery", "unschedule_purge",
+		"schedule_purge", "track_recovery", "unschedule_purge",
 	}, rows(t, conn, optedOut))
 	require.Empty(t, rows(t, conn, `
 		SELECT p.oid::regprocedure::text FROM pg_proc AS p JOIN pg_language AS l ON l.oid = p.prolang

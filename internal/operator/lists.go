@@ -128,7 +128,10 @@ type PaymentLine struct {
 	Reason string `json:"reason,omitempty"`
 	// Refunded is how much of a charge has been refunded.
 	Refunded int64 `json:"refunded,omitempty"`
-	// ShownAs is Status, except that a fully refunded charge is "refunded", and a replaced one is "closed".
+	// Held says why this payment matches no request.
+	Held string `json:"held,omitempty"`
+	// ShownAs is Status, except that a fully refunded charge is "refunded", a replaced one is "closed", and a held one
+	// is "unmatched".
 	ShownAs string `json:"shown_as"`
 	Purchase
 }
@@ -141,6 +144,8 @@ func (p *PaymentLine) derive() {
 	switch p.ShownAs = p.Status; {
 	case p.Refunded >= p.Amount:
 		p.ShownAs = stateRefunded
+	case p.Held != "":
+		p.ShownAs = "unmatched"
 	case orEmpty(p.FailureCode) == casetext.Replaced:
 		p.ShownAs = stateClosed
 	}

@@ -320,6 +320,9 @@ type Movement struct {
 	// Origin says who started the movement, such as "client" for an API request. It is OriginManual for a repayment
 	// that was made outside the provider.
 	Origin string `json:"origin,omitempty"`
+	// Held says why this payment matches no request. AmountUnknown means that Amount only stands in for what was paid.
+	Held          string `json:"held,omitempty"`
+	AmountUnknown bool   `json:"amount_unknown,omitempty"`
 	// Destination is "waiting" for a refund that cannot reach the buyer, and "merchant" for one sent to the merchant.
 	Destination string `json:"destination,omitempty"`
 	// RequestState is "unsent" while the provider has not been asked.

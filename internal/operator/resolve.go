@@ -77,11 +77,7 @@ func (d *Desk) resolve(ctx context.Context, r Decision) (Ended, error) {
 		_, err := guard.Abandon(ctx, d.pool, taken.Holder)
 		return Ended{}, errors.Join(ErrSuperseded, err)
 	}
-	if r.TradeNo == taken.Movement.Number {
-		// The operator entered our own reference by mistake: dashboards show it next to the provider's transaction ID.
-		// If it were stored, a later webhook with the real transaction ID would look like another payment.
-		r.TradeNo = ""
-	}
+	// SQL keeps the typed ID only for searches, because only the provider names a payment's ID.
 	verdict := psp.Response{Verdict: psp.Succeeded, TradeNo: r.TradeNo}
 	if r.Verdict == Refused {
 		verdict.Verdict = psp.Terminal

@@ -69,6 +69,21 @@ func (s *Service) SetMerchants(merchants map[string]Account) {
 
 func (s *Service) account(name string) Account { return s.accounts.Load().byName[name] }
 
+// hasOtherPrefix reports whether a reference has the prefix of another merchant that shares a provider account, and
+// not that of the named account.
+func (s *Service) hasOtherPrefix(name, number string) bool {
+	own := s.account(name)
+	if !own.IsShared && name != "" || own.NumberPrefix != "" && strings.HasPrefix(number, own.NumberPrefix) {
+		return false
+	}
+	for _, other := range s.accounts.Load().byName {
+		if other.IsShared && other.NumberPrefix != "" && strings.HasPrefix(number, other.NumberPrefix) {
+			return true
+		}
+	}
+	return false
+}
+
 // AccountOf returns the name of the account that a merchant's new charges use. A merchant in the merchants file has an
 // account under its own name. Any other merchant uses the shared account, whose name is "".
 func (s *Service) AccountOf(merchant string) string {

@@ -65,6 +65,8 @@ type evidence struct {
 	Reinstated     int64           `json:"reinstated,omitempty"`
 	RespondBy      time.Time       `json:"respond_by,omitzero"`
 	ReportedAt     time.Time       `json:"reported_at,omitzero"`
+	ReturnedAt     time.Time       `json:"returned_at,omitzero"`
+	OtherPrefix    bool            `json:"other_prefix,omitempty"`
 	Code           text            `json:"code,omitempty"`
 	Message        text            `json:"message,omitempty"`
 	RequestID      text            `json:"request_id,omitempty"`
@@ -185,7 +187,7 @@ func (r report) evidence(m Movement) *evidence {
 	}
 	if m.Kind == Refund {
 		e.Kind, e.RefundTradeNo, e.RefundAmount = Refund, text(r.TradeNo), r.refund.Paid.Amount
-		e.RefundedTotal = r.unknownTotal
+		e.RefundedTotal, e.ReturnedAt = r.unknownTotal, r.refund.RefundedAt
 		if e.Result == "declined" || r.Code == psp.CodeAlreadyReturned {
 			e.Rejection = classifyRejection(providers.Describe(m.Provider), r.Code)
 		}
@@ -216,7 +218,7 @@ func (r report) evidence(m Movement) *evidence {
 
 func (e *evidence) addDispute(n psp.Notification) {
 	e.DisputeID, e.DisputeAmount, e.Reinstated = text(n.DisputeID), n.Disputed.Amount, n.Reinstated.Amount
-	e.Code, e.RespondBy, e.ReportedAt = text(n.Reason), n.RespondBy, n.ReportedAt
+	e.Code, e.RespondBy, e.ReportedAt, e.ReturnedAt = text(n.Reason), n.RespondBy, n.ReportedAt, n.ReturnedAt
 }
 
 // classify converts the adapter's verdict to two fields of the SQL type payments.evidence: "result" and "conclusive".
@@ -225,7 +227,7 @@ func (r report) classify(m Movement) (result string, conclusive bool) {
 	case psp.Succeeded:
 		return "succeeded", false
 	case psp.Pending:
-		return "pending", false
+		return "pending", r.refund.MayReopen && r.call == queryCall && m.Status == Succeeded
 	case psp.NotFound:
 		return "not_applied", r.Barred
 	case psp.Transient:

@@ -22,7 +22,7 @@ func TestFastPathEqualsTheTransitionTable(t *testing.T) {
 			(SELECT to_jsonb(o) - '{fast_path,due_at,cancelled_at,created_at,updated_at,expires_at}'::text[] FROM payments.orders AS o),
 			(SELECT jsonb_agg(to_jsonb(m) - '{movement_id,number,fence,due_at,payable_until,sent_at,earlier_sent_at,created_at,updated_at}'::text[]
 			        || jsonb_build_object('due', m.due_at IS NOT NULL, 'payable', m.payable_until = '2099-01-01Z')
-			        ORDER BY m.kind) FROM payments.movements AS m),
+			        ORDER BY m.kind, m.held) FROM payments.movements AS m),
 			(SELECT jsonb_agg(jsonb_build_array(event, charge_id, detail - 'refund_id' - 'key') ORDER BY entry_id)
 			   FROM payments.journal WHERE event <> 'charge_pending'),
 			(SELECT jsonb_agg(provider_id) FROM payments.provider_ids), test.summary(), test.events())::text`
@@ -37,7 +37,7 @@ func TestFastPathEqualsTheTransitionTable(t *testing.T) {
 		}
 		var state string
 		require.NoError(t, tx.QueryRow(t.Context(), stored).Scan(&state))
-		return state
+		return regexp.MustCompile(`ch_[0-9a-f]{32}`).ReplaceAllString(state, "held")
 	}
 	for _, before := range []string{
 		``, `test.event('closed')`, `test.event('paid')`, `payments.cancel_order('m', 'o')`,

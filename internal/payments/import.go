@@ -136,6 +136,7 @@ func (s *Service) findOldRefunds(ctx context.Context, charge Movement, reference
 			refunds = append(refunds, importedRefund{Event: n.Event, evidence: evidence{
 				Source: "webhook", Conclusive: true, RefundNumber: text(n.RefundID), RefundTradeNo: text(n.RefundTradeNo),
 				RefundAmount: n.Refunded.Amount, RefundedTotal: n.RefundedTotal.Amount, Code: text(n.Code),
+				ReturnedAt: n.ReturnedAt,
 			}})
 		}
 		return refunds, nil

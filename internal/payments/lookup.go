@@ -129,12 +129,13 @@ func (s *Service) StopDebit(ctx context.Context, m Movement) (psp.ChargeResult, 
 // AdoptPayment records a payment, or a debit in progress, that was found at the provider under the reference m.Number.
 // If the charge's database row was lost, AdoptPayment restores it.
 //
-// If nothing proves that the payment is ours, no charge is recorded and the returned Movement has an empty ID. A case
-// may be opened instead.
+// If nothing proves that the payment is ours, no charge is recorded and the returned Movement has an empty ID. The
+// payment may be held instead.
 func (s *Service) AdoptPayment(ctx context.Context, m Movement, paid psp.ChargeResult) (Movement, error) {
 	e := reportCharge(paid, queryCall).evidence(m)
 	e.Provider, e.Account, e.Prefix = m.Provider, m.Account, s.account(m.Account).NumberPrefix
 	e.Number, e.OrderID = text(m.Number), text(cmp.Or(paid.Mark.OrderID, m.OrderID))
+	e.OtherPrefix = s.hasOtherPrefix(m.Account, m.Number)
 	if paid.Debiting { // Restoring the order needs an amount, which the provider reports only for a success.
 		e.Amount, e.Currency = &m.Money.Amount, text(m.Money.Currency)
 	}

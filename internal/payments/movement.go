@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 	"time"
 
 	"github.com/payonce/payonce/internal/guard"
@@ -80,6 +81,10 @@ type Movement struct {
 	NeedsBuyer          bool
 	// Unused means that the provider rejected the merchant on this charge's last request, which may be sent again.
 	Unused bool
+	// Held says why this payment matches no request and pays no order. It is empty for any other movement.
+	Held string
+	// AmountUnknown means that the provider has not said how much of this held payment was paid.
+	AmountUnknown bool
 	// Manual marks a refund that was made outside the provider, and that an operator recorded.
 	Manual   bool
 	Metadata map[string]string
@@ -145,7 +150,7 @@ func (m Movement) Trade() psp.Trade {
 	return psp.Trade{
 		Number: m.Number, Mark: psp.Mark{ChargeID: m.ID, OrderID: m.OrderID}, Money: m.Money, Method: m.Method,
 		TradeNo: m.TradeNo, StartedAt: m.CreatedAt, SentAt: m.sentAt, ExpiresAt: m.PayableUntil,
-		Direct: m.direct,
+		Direct: m.direct, IsImported: strings.HasPrefix(string(m.origin), "imported_"),
 	}
 }
 

@@ -16,8 +16,8 @@ type Effect string
 const (
 	Applied   Effect = "applied"
 	Duplicate Effect = "duplicate"
-	// Recorded means that the webhook was stored but could not be applied, for example because its amount is wrong. If
-	// money moved, a case is open.
+	// Recorded means that the webhook was stored but pays no order, for example because its amount is wrong. If money
+	// moved, the payment is held.
 	Recorded Effect = "recorded"
 	// Foreign means that the payment belongs to another system on our provider account.
 	Foreign Effect = "foreign"
@@ -49,6 +49,7 @@ func (s *Service) ApplyNotification(ctx context.Context, account, provider strin
 		RefundNumber: text(n.RefundID), RefundTradeNo: text(n.RefundTradeNo), RefundAmount: n.Refunded.Amount, RefundedTotal: n.RefundedTotal.Amount,
 		ReportedAt: n.ReportedAt, ToMerchant: n.ToMerchant, Received: n.Received.Amount,
 		OtherIDs: texts(n.OtherIDs), SavedMethod: text(n.SavedMethod),
+		ReturnedAt: n.ReturnedAt, OtherPrefix: s.hasOtherPrefix(account, n.Number),
 	}
 	if n.Money.Currency != "" {
 		e.Amount = &n.Money.Amount

@@ -91,7 +91,6 @@ type Service struct {
 	shared       Account
 	accounts     atomic.Pointer[accounts]
 	layout       *citus.Layout
-	caseLayout   *citus.Layout
 	installation atomic.Pointer[string]
 	metrics      *metrics.Metrics
 	config       Config
@@ -123,7 +122,7 @@ func New(pool *pgxpool.Pool, providers []psp.Provider, config Config, log *slog.
 	s.batcher = postgres.NewBatcher(pool, config.BatchSize)
 	measured.WatchBatcher(s.batcher)
 	s.shared = Account{Providers: s.instrument(providers), NumberPrefix: config.NumberPrefix}
-	s.layout, s.caseLayout = citus.NewLayout(s.db, log), citus.NewLayout(s.db, log)
+	s.layout = citus.NewLayout(s.db, log)
 	s.SetMerchants(nil)
 	return s, nil
 }

@@ -33,8 +33,6 @@ const (
 
 	getInstallationSQL = `SELECT payments.get_installation()`
 
-	settleCasesSQL = `SELECT payments.settle_cases(p_node => $1::text)`
-
 	unaskedSQL = `SELECT payments.unasked(p_providers => $1::text[])`
 
 	getMovementSQL = `SELECT ` + movementColumnList + `

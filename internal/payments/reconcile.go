@@ -193,21 +193,6 @@ func (s *Service) Expire(ctx context.Context, workers int) (int, error) {
 	return int(closed.Load()), failed
 }
 
-// SettleCases resolves cases about unknown payments whose charges have since been stored, for example by recovery.
-//
-// On Citus, this call can fail on a healthy worker, because that worker may need data from another worker that is down.
-// A citus.Layout skips the workers on which a call has failed. SettleCases therefore has its own Layout, so that its
-// failures do not make the other background work skip healthy workers.
-func (s *Service) SettleCases(ctx context.Context) error {
-	_, err := citus.Collect(ctx, s.caseLayout, func(ctx context.Context, node string) ([]int, error) {
-		return nil, s.db.QueryRow(ctx, settleCasesSQL, node).Scan(new(int))
-	})
-	if err != nil {
-		return fmt.Errorf("resolve the cases whose cause is gone: %w", err)
-	}
-	return nil
-}
-
 // Unasked counts, by provider, the unresolved attempts that cannot be queried because their provider is not
 // configured.
 func (s *Service) Unasked(ctx context.Context) (map[string]int64, error) {

@@ -89,7 +89,7 @@ func TestOnlyOurOwnPaymentIsAdopted(t *testing.T) {
 		"one without a mark": then(merchantKnown,
 			step{`(movement).status FROM payments.adopt_payment('{"result": "succeeded", "provider": "alipay", "number": "o", "order_id": "o",
 				"trade_no": "t", "amount": 1000, "currency": "CNY"}', 'm', true)`, "null"},
-			step{`test.summary()`, "case unverified_payment"}),
+			step{`test.summary()`, "charge held; case unverified_payment"}),
 	})
 }
 

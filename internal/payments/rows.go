@@ -49,6 +49,9 @@ type MovementRow struct {
 	Metadata       map[string]string `json:"metadata"`
 	Reason         string            `json:"reason"`
 	Unused         bool              `json:"unused"`
+	Held           string            `json:"held"`
+	AmountUnknown  bool              `json:"amount_unknown"`
+	ReportedNumber *string           `json:"reported_number"`
 	EarlierSentAt  time.Time         `json:"earlier_sent_at"`
 }
 
@@ -73,13 +76,14 @@ func (r *MovementRow) Movement() Movement {
 	}
 	return Movement{
 		ID: cmp.Or(r.RetryOf, r.ID), Kind: r.Kind, OrderID: r.OrderID, ChargeID: r.ChargeID, Provider: r.Provider,
-		Number: numberOf(r.Number, r.Provider, r.OrderID, r.Attempt), Method: r.Method,
+		Number: numberOf(cmp.Or(r.Number, r.ReportedNumber), r.Provider, r.OrderID, r.Attempt), Method: r.Method,
 		Money: money.Money{Amount: r.Amount, Currency: r.Currency}, Status: r.Status, TradeNo: r.TradeNo, Next: r.Next,
 		PayableUntil: r.PayableUntil, FailureCode: r.FailureCode, FailureMessage: r.FailureMessage,
 		CreatedAt: r.CreatedAt, UpdatedAt: r.UpdatedAt, Debiting: r.Debiting, Submitted: r.Submitted, Manual: r.Origin == manual, Metadata: r.Metadata,
 		attemptID: r.ID, Merchant: r.Merchant, Account: r.Account, key: r.Key, origin: r.Origin, fence: r.Fence, direct: r.Direct,
 		sentBefore: !r.EarlierSentAt.IsZero(), sentAt: sentAt, Reason: r.Reason, inquiries: r.Inquiries,
 		SavedMethod: r.SavedMethod, Advice: r.Advice, NeedsBuyer: r.NeedsBuyer, Unused: r.Unused,
+		Held: r.Held, AmountUnknown: r.AmountUnknown,
 	}
 }
 

@@ -65,14 +65,14 @@ func TestEvidenceMatchesOneAttempt(t *testing.T) {
 			step{`test.event('refund_partial', '{"number": null, "mark": null, "order_id": "o", "refund_amount": 100}')`, "foreign"}, unpaid),
 		"another account": then(codeShown,
 			step{`test.event('paid', '{"account": "other"}')`, "recorded"},
-			step{`test.summary()`, "processing 0; charge pending; case unknown_order"}),
+			step{`test.summary()`, "processing 0; charge pending, charge held; case unknown_order"}),
 		"another owner, then the same payment without a mark": then(codeShown,
 			step{`test.event('paid', '{"mark": "ch_theirs"}')`, "foreign"},
 			step{`test.event('paid', '{"mark": null}')`, "foreign"},
 			step{`test.summary()`, "pending 0; charge refused"}),
 		"an unmarked payment older than the charge": then(codeShown,
 			step{`test.event('paid', jsonb_build_object('mark', NULL, 'paid_at', now() - interval '5 min'))`, "recorded"},
-			step{`test.summary()`, "processing 0; charge pending; case earlier_payment"}),
+			step{`test.summary()`, "pending 0; charge held, charge refused; case earlier_payment"}),
 		"a total, then the refund in it": then(orderPaid,
 			step{`test.event('refund_partial', '{"refunded_total": 300}')`, "applied"},
 			step{`test.event('refund_partial', '{"refund_number": "re_1", "refund_amount": 300}')`, "applied"},
@@ -285,8 +285,9 @@ func TestAWebhookAboutALostChargeCanBeAppliedLater(t *testing.T) {
 	refund := fmt.Sprintf(report, "e2", "refund_partial", `{"refund_number": "r", "refund_amount": 300}`)
 	runScenarios(t, map[string][]step{"a refund before its payment": {
 		{`count(payments.create_api_key(sha256('key'), 'm'))`, "1"},
-		{refund, "recorded"},
+		{refund, "applied"}, {`count(*) FROM payments.orders`, "0"},
 		{fmt.Sprintf(report, "e1", "paid", `{"amount": 1000, "currency": "CNY"}`), "applied"},
+		{`refunded FROM payments.orders`, "300"},
 		{refund, "applied"}, {refund, "duplicate"},
 		{`refunded FROM payments.orders`, "300"},
 	}})

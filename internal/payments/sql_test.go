@@ -70,7 +70,8 @@ CREATE FUNCTION test.make_legacy(p_id text) RETURNS text LANGUAGE sql AS $$
 	UPDATE payments.movements SET origin = 'legacy', direct = NULL WHERE movement_id = p_id RETURNING '' $$;
 CREATE FUNCTION test.summary() RETURNS text LANGUAGE sql AS $$
 	SELECT concat_ws('; ', (SELECT status || ' ' || refunded FROM payments.orders WHERE order_id = 'o'),
-		(SELECT string_agg(kind || ' ' || coalesce(failure_kind, status), ', ' ORDER BY created_at) FROM payments.movements),
+		(SELECT string_agg(kind || ' ' || coalesce(failure_kind, CASE WHEN held <> '' THEN 'held' END, status), ', '
+		                   ORDER BY created_at) FROM payments.movements),
 		(SELECT 'case ' || string_agg(kind, ', ' ORDER BY case_id) FROM payments.cases WHERE resolved_at IS NULL)) $$;
 CREATE FUNCTION test.events() RETURNS text LANGUAGE sql AS $$
 	SELECT coalesce(string_agg(kind, ', ' ORDER BY created_at), '') FROM payments.outbox WHERE kind <> 'case_opened' $$`

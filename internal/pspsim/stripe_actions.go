@@ -53,6 +53,8 @@ func (a *stripeAPI) act(t *trade, name string) (kind string, ok bool) {
 		return name, true
 	case "refund_bounces":
 		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripeNeedsAction})
+	case "refund_resumes":
+		return name, a.endNewestRefund(i, stripeRefundEnd{last: stripePending})
 	case "send_receipt":
 		return name, a.sendReceipt(i)
 	case actRefundSucceeds:

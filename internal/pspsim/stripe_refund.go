@@ -106,10 +106,11 @@ const stripeRefundTime = 500 * time.Millisecond
 // refund which the buyer's bank has sent back waits at Stripe, with the status requires_action
 // (docs.stripe.com/refunds).
 func (a *stripeAPI) endRefund(r *stripeRefund, end stripeRefundEnd) bool {
-	if !r.lasts() || r.status == end.last || end.last == stripeNeedsAction && r.status != stripeSucceeded {
+	if !r.lasts() || r.status == end.last || end.last == stripeNeedsAction && r.status != stripeSucceeded ||
+		end.last == stripePending && r.status != stripeNeedsAction {
 		return false
 	}
-	given := r.status != stripePending
+	given := r.status != stripePending || r.bounces > 0
 	r.status, r.pendingReason, r.endedAt = end.last, "", clock.Now()
 	if end.last == stripeFailed {
 		r.failureReason = end.reason

@@ -24,6 +24,8 @@ BEGIN
     FOREACH v_name IN ARRAY '{payments.movements_number, payments.movements_back}'::text[] LOOP
         EXECUTE format('DROP INDEX %s; %s', v_name, replace(pg_get_indexdef(v_name::regclass), 'account)', 'account, merchant)'));
     END LOOP;
+    DROP INDEX payments.returns_held;
+    CREATE UNIQUE INDEX returns_held ON payments.returns (payment_key, merchant) WHERE payment_key IS NOT NULL;
     ALTER TABLE payments.order_items DROP CONSTRAINT order_exists;
 
     IF NOT guard.is_distributed() THEN

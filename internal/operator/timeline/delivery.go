@@ -19,7 +19,7 @@ var (
 		"payment_reversed":     {"a statement reverses the payment, and that case is open", "账单冲正了该笔付款，相关事项尚未关闭"},
 		"refunded_at_provider": {"the provider reports that money has gone back", "支付渠道显示已有款项退回"},
 		"refund_failed":        {"the buyer was promised the whole payment back", "已向买家承诺全额退款"},
-		"unconfirmed":          {"the payment had been refunded before it was reported", "该笔付款在得知之前已被退款"},
+		"unconfirmed":          {"the provider has not confirmed that you have the whole payment", "支付渠道未确认您收到了全部款项"},
 	}
 
 	// nextSteps explains the steps of payments.decide_next_step.

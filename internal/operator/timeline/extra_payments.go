@@ -1,7 +1,12 @@
 package timeline
 
 import (
+	"maps"
+	"slices"
+	"strings"
+
 	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/operator"
 )
 
 // These texts are about extra payments: those that their order could not take, because it was paid, closed or refused.
@@ -39,12 +44,13 @@ var (
 // those that have.
 func (t describer) addExtraPayments(summary Line) Line {
 	// "Not paid" would hide that the buyer's money is here.
-	replaces := t.order.SumOwed() > 0 && t.order.PaidChargeID == nil
+	replaces := t.order.PaidChargeID == nil && slices.ContainsFunc(t.order.Payments,
+		func(a operator.Account) bool { return a.Owed > 0 && a.Held == "" })
 	var returned string
 	for _, account := range t.order.Payments {
 		charge, _ := t.movement(account.ChargeID)
 		switch {
-		case account.ChargeID == orEmpty(t.order.PaidChargeID):
+		case account.ChargeID == orEmpty(t.order.PaidChargeID), account.Held != "":
 		case account.Returned >= account.Paid:
 			returned += t.Format(paidLateAndRefunded, t.facts(charge))
 		case account.Returned+account.Underway-account.Awaited >= account.Paid:
@@ -63,15 +69,18 @@ func (t describer) addExtraPayments(summary Line) Line {
 
 // addDebts adds to a summary what the order's payments owe, and what staff have written off.
 func (t describer) addDebts(summary Line) Line {
-	var writtenOff int64
+	owed, writtenOff := sums{}, sums{}
 	for _, account := range t.order.Payments {
-		writtenOff += account.WrittenOff
+		owed.add(account.Owed, account.Currency)
+		if account.Hold != "unknown_amount" {
+			writtenOff.add(account.WrittenOff-account.Replaced, account.Currency)
+		}
 	}
-	if owed := t.order.SumOwed(); owed > 0 {
-		summary.Text, summary.Mood = summary.Text+t.formatAmount(isOwed, owed), Bad
+	if len(owed) > 0 {
+		summary.Text, summary.Mood = summary.Text+t.formatSums(isOwed, owed), Bad
 	}
-	if writtenOff > 0 {
-		summary.Text += t.formatAmount(isWrittenOff, writtenOff)
+	if len(writtenOff) > 0 {
+		summary.Text += t.formatSums(isWrittenOff, writtenOff)
 	}
 	return summary
 }
@@ -79,19 +88,32 @@ func (t describer) addDebts(summary Line) Line {
 // formatNext formats the next step of the order's own payment, after the refunds of extra payments that payonce keeps
 // sending.
 func (t describer) formatNext(todo i18n.Text, facts i18n.Facts) string {
-	var awaited int64
+	awaited := sums{}
 	for _, account := range t.order.Payments {
-		awaited += min(account.Awaited, account.Owed)
+		awaited.add(min(account.Awaited, account.Owed), account.Currency)
 	}
 	switch {
-	case awaited == 0:
+	case len(awaited) == 0:
 		return t.Format(todo, facts)
 	case todo == doNothing || todo == doOrder:
-		return t.formatAmount(doAwaitRefund, awaited)
+		return t.formatSums(doAwaitRefund, awaited)
 	}
-	return t.formatAmount(doAwaitRefund, awaited) + i18n.Text{" ", ""}[t.Language] + t.Format(todo, facts)
+	return t.formatSums(doAwaitRefund, awaited) + i18n.Text{" ", ""}[t.Language] + t.Format(todo, facts)
 }
 
-func (t describer) formatAmount(text i18n.Text, amount int64) string {
-	return t.Format(text, i18n.Facts{"amount": t.Money(amount, t.order.Currency)})
+// sums has an amount for each currency, because a held payment may not have its order's.
+type sums map[string]int64
+
+func (s sums) add(amount int64, currency string) {
+	if amount > 0 {
+		s[currency] += amount
+	}
+}
+
+func (t describer) formatSums(text i18n.Text, total sums) string {
+	var amounts []string
+	for _, currency := range slices.Sorted(maps.Keys(total)) {
+		amounts = append(amounts, t.Money(total[currency], currency))
+	}
+	return t.Format(text, i18n.Facts{"amount": strings.Join(amounts, i18n.Text{" and ", "和"}[t.Language])})
 }

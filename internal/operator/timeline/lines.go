@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -38,6 +39,16 @@ var events = map[string]eventText{
 	"charge_failed/asked":    {i18n.Text{"We asked; the payment had not gone through.[ {why}]", "经查询，付款未成功。[{why}]"}, Bad},
 	"charge_failed/closed":   {i18n.Text{"This payment was closed; nobody had paid it.", "该笔付款已关闭，未收款。"}, Calm},
 	"charge_failed/replaced": {i18n.Text{"The buyer switched to {next}.", "买家改用{next}付款。"}, Calm},
+	"charge_failed/held": {
+		i18n.Text{"The payment request has ended, because another payment used its number.", "另一笔付款占用了单号，该支付请求已结束。"}, Calm,
+	},
+	"payment_held": {i18n.Text{
+		"{provider} reported a payment[ of {amount}] that does not match the request.",
+		"{provider}报告了一笔与支付请求不符的付款[{amount}]。",
+	}, Bad},
+	"amount_corrected": {i18n.Text{
+		"{provider} reported another amount for this payment[: {amount}].", "{provider}报告该笔付款的金额不同[：{amount}]。",
+	}, Bad},
 	"charge_reversing":       {i18n.Text{"The payment was not confirmed, so we asked {provider} to reverse it.", "付款未得到确认，已请求{provider}撤销。"}, Waiting},
 	"charge_failed/reversed": {i18n.Text{"{provider} reversed the payment. The buyer is not charged.", "{provider}已撤销该笔付款，买家未被扣款。"}, Calm},
 	"charge_failed/returned": {i18n.Text{"The buyer paid too late. {provider} reversed the payment and returned {amount}.", "买家付款过晚，{provider}已撤销该笔付款并退回{amount}。"}, Calm},
@@ -151,6 +162,8 @@ func (t describer) variantOf(name string, event operator.Event, i int, asked boo
 	switch {
 	case event.Detail["failure_code"] == casetext.Replaced:
 		return name + "/replaced"
+	case event.Detail["failure_code"] == "amount_mismatch", event.Detail["failure_code"] == "earlier_payment":
+		return name + "/held"
 	case i > 0 && t.order.Story[i-1].Event == "notified" && t.order.Story[i-1].Subject == event.Subject:
 		return name + "/told"
 	case event.Detail["failure_code"] == "REVOKED" && event.Detail["trade_no"] != nil:
@@ -197,8 +210,11 @@ func (t describer) factsOf(event operator.Event) i18n.Facts {
 	facts := t.facts(movement)
 	for _, name := range []string{"amount", "written_off", "withdrawn"} {
 		if amount, _ := event.Detail[name].(float64); amount != 0 {
-			facts[name] = t.Money(int64(amount), t.order.Currency)
+			facts[name] = t.Money(int64(amount), cmp.Or(text("currency"), movement.Currency, t.order.Currency))
 		}
+	}
+	if movement.AmountUnknown {
+		facts["written_off"] = ""
 	}
 	if movement.ID() == "" {
 		facts["provider"] = casetext.ProviderName(t.Locale, text("provider"))

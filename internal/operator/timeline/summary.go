@@ -130,9 +130,9 @@ func Summarize(v i18n.Locale, order operator.Order) Line {
 		}
 		summary = Line{At: paid.UpdatedAt, Text: t.Format(text, facts), Mood: Good}
 	}
-	summary = t.addDebts(t.addOpenRefunds(t.addExtraPayments(summary)))
-	if text, amount := t.disputed(); amount > 0 {
-		summary.Text += t.Format(text, i18n.Facts{"amount": t.Money(amount, order.Currency)})
+	summary = t.addDebts(t.addOpenRefunds(t.addExtraPayments(t.addHeldPayments(summary))))
+	if text, sums := t.disputed(); len(sums) > 0 {
+		summary.Text += t.formatSums(text, sums)
 		summary.Mood = Bad
 	}
 	return summary
@@ -169,7 +169,7 @@ func (t describer) unpaid() (Line, i18n.Text) {
 	}
 	var last operator.Movement
 	for _, charge := range t.order.Charges {
-		if last.ChargeID == "" || last.Status == "failed" || charge.Status != "failed" {
+		if charge.Held == "" && (last.ChargeID == "" || last.Status == "failed" || charge.Status != "failed") {
 			last = charge
 		}
 	}
@@ -232,20 +232,24 @@ func (t describer) providerOf(m operator.Movement) string {
 // facts returns the placeholder values for a charge or refund.
 func (t describer) facts(m operator.Movement) i18n.Facts {
 	provider := t.providerOf(m)
-	return i18n.Facts{"amount": t.Money(m.Amount, m.Currency), "provider": casetext.ProviderName(t.Locale, provider), "day": t.Day(m.UpdatedAt)}
+	facts := i18n.Facts{"provider": casetext.ProviderName(t.Locale, provider), "day": t.Day(m.UpdatedAt)}
+	if !m.AmountUnknown {
+		facts["amount"] = t.Money(m.Amount, m.Currency)
+	}
+	return facts
 }
 
 // addOpenRefunds adds to a summary where the refunds without a result stand. Those in the same state at one provider
 // are added up. Next describes the automatic ones that await their acceptance.
 func (t describer) addOpenRefunds(summary Line) Line {
 	type group struct {
-		text     i18n.Text
-		provider string
+		text               i18n.Text
+		provider, currency string
 	}
 	var groups []group
 	sums := map[group]int64{}
 	for _, refund := range t.order.Refunds {
-		of := group{isUnconfirmed, t.providerOf(refund)}
+		of := group{isUnconfirmed, t.providerOf(refund), refund.Currency}
 		switch {
 		case !refund.IsOpen(), refund.AwaitsAcceptance(), refund.Destination == "merchant":
 			continue
@@ -253,7 +257,7 @@ func (t describer) addOpenRefunds(summary Line) Line {
 			of.text = isStranded
 		case refund.IsQueued():
 			of.text = isQueued
-		case refund.Status == "pending" && t.order.PaidChargeID == nil:
+		case refund.Status == "pending" && t.order.PaidChargeID == nil && t.order.FindAccount(refund.ChargeID).Held == "":
 			continue // addExtraPayments has said so.
 		case refund.Status == "pending":
 			of.text = isOnItsWay
@@ -265,15 +269,15 @@ func (t describer) addOpenRefunds(summary Line) Line {
 	}
 	for _, of := range groups {
 		summary.Text += t.Format(of.text, i18n.Facts{
-			"amount": t.Money(sums[of], t.order.Currency), "provider": casetext.ProviderName(t.Locale, of.provider),
+			"amount": t.Money(sums[of], of.currency), "provider": casetext.ProviderName(t.Locale, of.provider),
 		})
 	}
 	return summary
 }
 
 // disputed returns the total amount of the order's open and lost disputes, and the summary text that describes them.
-func (t describer) disputed() (i18n.Text, int64) {
-	text, sum := isDisputed, int64(0)
+func (t describer) disputed() (i18n.Text, sums) {
+	text, total := isDisputed, sums{}
 	for _, dispute := range t.order.Disputes {
 		switch dispute.Status {
 		case "succeeded":
@@ -281,7 +285,7 @@ func (t describer) disputed() (i18n.Text, int64) {
 		case "failed": // won
 			continue
 		}
-		sum += dispute.Amount
+		total.add(dispute.Amount, dispute.Currency)
 	}
-	return text, sum
+	return text, total
 }

@@ -26,8 +26,6 @@ const (
 	expireEvery = 2 * time.Second
 	// refusalWorkers is how many refused orders are refunded at a time.
 	refusalWorkers = 16
-	// settleEvery is how often Service.SettleCases runs.
-	settleEvery = 10 * time.Second
 	// disputesEvery is how often one of the servers asks each provider account about its disputes.
 	disputesEvery = time.Hour
 )
@@ -57,7 +55,6 @@ func (r *Reconciler) Run(ctx context.Context) {
 	if r.lost != nil {
 		running.Go(func() { r.lost.Run(ctx) })
 	}
-	running.Go(func() { repeat(ctx, settleEvery, func() { _ = r.settleCases(ctx) }) })
 	running.Go(func() { r.watchDisputes(ctx) })
 	pools := map[string]*pool{}
 	repeat(ctx, pollEvery, func() {
@@ -99,12 +96,6 @@ func (r *Reconciler) finishLeftovers(ctx context.Context) {
 	r.logRetry(ctx, slog.LevelWarn, "finish interrupted requests", r.service.FinishLeftovers(ctx))
 }
 
-func (r *Reconciler) settleCases(ctx context.Context) error {
-	err := r.service.SettleCases(ctx)
-	r.logRetry(ctx, slog.LevelError, "resolve cases", err)
-	return err
-}
-
 func (r *Reconciler) expire(ctx context.Context, workers int) error {
 	closed, err := r.service.Expire(ctx, workers)
 	r.logRetry(ctx, slog.LevelError, "close expired orders", err)
@@ -129,7 +120,7 @@ func (r *Reconciler) Once(ctx context.Context) ([]payments.Inquiry, error) {
 		r.logRetry(ctx, slog.LevelError, "check for lost commits", r.lost.Recover(ctx))
 	}
 	found, err := r.drain(ctx)
-	return found, errors.Join(err, r.refundRefused(ctx, 1), r.settleCases(ctx), r.expire(ctx, 1))
+	return found, errors.Join(err, r.refundRefused(ctx, 1), r.expire(ctx, 1))
 }
 
 // warnOfMissingProviders reports attempts that cannot be resolved because their provider is no longer configured.

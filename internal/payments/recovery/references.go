@@ -93,6 +93,7 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 	refund := psp.Notification{
 		Event: psp.EventRefundPartial, Key: "lookup:" + charge.ID + ":" + payments.DeriveDigits(line.RefundNumber),
 		Number: charge.Number, TradeNo: charge.TradeNo, RefundID: line.RefundNumber, Refunded: found.Paid,
+		ReturnedAt: found.RefundedAt,
 	}
 	if found.TradeNo != charge.TradeNo {
 		refund.RefundTradeNo = found.TradeNo

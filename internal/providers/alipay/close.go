@@ -22,7 +22,8 @@ func (p *Provider) Close(ctx context.Context, trade psp.Trade) psp.CloseResult {
 
 func (p *Provider) endTrade(ctx context.Context, trade psp.Trade) psp.ChargeResult {
 	status := p.Query(ctx, trade)
-	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) || isForeign(status.Mark, trade.Mark) {
+	if (status.Verdict != psp.Pending && status.Verdict != psp.NotFound) ||
+		!trade.IsImported && isForeign(status.Mark, trade.Mark) {
 		return status
 	}
 	if usesPaymentCode(trade) && status.Verdict == psp.NotFound {

@@ -58,6 +58,9 @@ func (p *Provider) ParseNotification(ctx context.Context, _ http.Header, body []
 	if err != nil || n.RefundID == "" {
 		return n, err
 	}
+	if n.Event == psp.EventRefundPartial || n.Event == psp.EventRefundFull {
+		n.ReturnedAt = parseTime(reported.GmtRefund)
+	}
 	return p.addRefundAmount(ctx, n, parseTime(reported.GmtRefund))
 }
 

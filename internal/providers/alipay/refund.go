@@ -86,5 +86,5 @@ func (p *Provider) findRefund(ctx context.Context, number, refundID string) psp.
 		return psp.Response{Code: response.RefundStatus}.ForRefund()
 	}
 	made := paid(psp.Response{TradeNo: response.TradeNo, Code: response.RefundStatus}.ForCharge(), response.RefundAmount)
-	return psp.RefundResult{Response: made.Response, Paid: made.Paid}
+	return psp.RefundResult{Response: made.Response, Paid: made.Paid, RefundedAt: parseTime(response.GMTRefundPay)}
 }

@@ -90,6 +90,8 @@ type Trade struct {
 	Method string
 	// Direct is the result of DebitsDirectly for the request. It is false for a legacy charge.
 	Direct bool
+	// IsImported means that another system sent the charge, without payonce's mark.
+	IsImported bool
 	// TradeNo is the provider's transaction ID, if it is known.
 	TradeNo string
 	// StartedAt is when the charge began, by the database's clock. No request was sent earlier. It is needed
@@ -130,8 +132,8 @@ const (
 	// EventRefundPending is a refund without a result yet. It can reveal a refund that was made in the provider's
 	// dashboard, or whose request payonce has lost.
 	EventRefundPending Event = "refund_pending"
-	// EventRefundReopened is like EventRefundPending, but also overturns a success: the provider waits for the buyer's
-	// bank details, perhaps because the bank has sent the money back.
+	// EventRefundReopened is like EventRefundPending, but also overturns a success, because the status was just
+	// read from a provider at which the buyer's bank can send the money back.
 	EventRefundReopened Event = "refund_reopened"
 	// EventRefundUndelivered is a refund that cannot reach the buyer; see Undelivered.
 	EventRefundUndelivered Event = "refund_undelivered"
@@ -204,6 +206,8 @@ type Notification struct {
 	// refund made in the dashboard, it is the time of the refund, and any refunded total reported later includes that
 	// refund.
 	ReportedAt time.Time
+	// ReturnedAt is when the refund or the dispute was made, by the provider's clock. It is zero if unknown.
+	ReturnedAt time.Time
 	// More are further events that the same delivery revealed, each with its own Key.
 	More []Notification
 	// Refunded is the amount of this refund, and RefundedTotal the sum of all refunds so far. A provider

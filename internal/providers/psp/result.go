@@ -190,6 +190,10 @@ type RefundResult struct {
 
 	// Paid is the refunded amount. It goes with Succeeded, or with InDoubt if it differs from the request's.
 	Paid money.Money
+	// RefundedAt goes with Succeeded. It is when the refund was made, by the provider's clock, or zero if unknown.
+	RefundedAt time.Time
+	// MayReopen goes with Pending. It means that this provider's refunds can become unfinished after a success.
+	MayReopen bool
 	// Destination goes with Pending and Succeeded.
 	Destination Destination
 	// Again goes with Terminal. It means that the same reference may be resent later, for example once the merchant's

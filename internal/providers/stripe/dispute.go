@@ -66,6 +66,9 @@ func reportDispute(n psp.Notification, dispute *sdk.Dispute, refunded int64) (_ 
 	if n.Event == psp.EventBankInquiry || n.Event == psp.EventWarningClosed {
 		return n, nil
 	}
+	if dispute.Created > 0 {
+		n.ReturnedAt = time.Unix(dispute.Created, 0)
+	}
 	if returned := sumReinstated(dispute, refunded); n.Event == psp.EventDisputeLost && returned > 0 {
 		if returned >= dispute.Amount {
 			n.Event = psp.EventDisputeWon

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	sdk "github.com/stripe/stripe-go/v85"
@@ -148,8 +149,11 @@ func classifyRefund(refund *sdk.Refund, request psp.RefundRequest) psp.RefundRes
 		if result.Paid, result.Err = minor(refund.Amount, string(refund.Currency)); result.Err == nil {
 			result.Verdict = psp.Succeeded
 		}
+		if refund.Created > 0 {
+			result.RefundedAt = time.Unix(refund.Created, 0)
+		}
 	case sdk.RefundStatusPending, sdk.RefundStatusRequiresAction:
-		result.Verdict = psp.Pending
+		result.Verdict, result.MayReopen = psp.Pending, true
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		result.Verdict, result.Ended, result.Spent = psp.Terminal, true, true
 		if refund.FailureReason != "" {

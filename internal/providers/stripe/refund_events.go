@@ -28,12 +28,12 @@ func (p *Provider) parseRefund(ctx context.Context, ignored psp.Notification, ob
 		current, err := readOnce(ctx, "refund "+refund.ID, func() (*sdk.Refund, error) { return p.client.V1Refunds.Retrieve(ctx, refund.ID, nil) })
 		switch {
 		case err == nil:
-			refund = current
+			return reportRefund(n, current, psp.EventRefundReopened)
 		case !hasStatus(err, http.StatusNotFound):
 			return ignored, lookupError("refund "+refund.ID, err)
 		}
 	}
-	return reportRefund(n, refund)
+	return reportRefund(n, refund, psp.EventRefundPending) // The event's own status may be out of date.
 }
 
 // parseRefundedCharge handles charge.refunded by listing the charge's refunds. That event
@@ -80,7 +80,7 @@ func (p *Provider) reportRefunds(ctx context.Context, payment psp.Notification) 
 	var reports []psp.Notification
 	for _, refund := range refunds {
 		payment.Key = "webhook:stripe:" + refund.ID + ":" + string(refund.Status)
-		report, err := reportRefund(payment, refund)
+		report, err := reportRefund(payment, refund, psp.EventRefundReopened)
 		if err != nil {
 			return nil, err
 		}
@@ -90,19 +90,18 @@ func (p *Provider) reportRefunds(ctx context.Context, payment psp.Notification) 
 }
 
 // reportRefund fills in n, which already identifies the charge, with a refund's details. A refund made in the
-// dashboard has no merchant reference, so Stripe's ID identifies it.
-func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, error) {
+// dashboard has no merchant reference, so Stripe's ID identifies it. unfinished is the event for a refund without
+// a result. Such a status can follow a success (docs.stripe.com/refunds), so one that was just read reopens it.
+func reportRefund(n psp.Notification, refund *sdk.Refund, unfinished psp.Event) (psp.Notification, error) {
 	switch refund.Status {
 	case sdk.RefundStatusSucceeded:
 		n.Event = psp.EventRefundPartial
 	case sdk.RefundStatusFailed, sdk.RefundStatusCanceled:
 		n.Event, n.Code = psp.EventRefundFailed, cmp.Or(string(refund.FailureReason), string(refund.Status))
-	case sdk.RefundStatusRequiresAction: // It can follow a success (docs.stripe.com/refunds).
-		n.Event = psp.EventRefundReopened
 	default:
 		// A status that Stripe adds later counts as pending too. Its amount then cannot be refunded again, the
 		// payment's other refunds are still reported, and refund_stuck opens if the status lasts.
-		n.Event = psp.EventRefundPending
+		n.Event = unfinished
 	}
 	n.RefundID, n.RefundTradeNo = refund.ID, refund.ID
 	// Other systems on the account may use the same metadata keys, so the refund must name the payment's order, if
@@ -110,8 +109,11 @@ func reportRefund(n psp.Notification, refund *sdk.Refund) (psp.Notification, err
 	if order := refund.Metadata[metaOrder]; order != "" && order == cmp.Or(n.Mark.OrderID, order) {
 		n.RefundID = cmp.Or(refund.Metadata[metaRefund], refund.ID)
 	}
-	if n.RefundID == refund.ID && refund.Created > 0 {
-		n.ReportedAt = time.Unix(refund.Created, 0)
+	if refund.Created > 0 {
+		n.ReturnedAt = time.Unix(refund.Created, 0)
+	}
+	if n.RefundID == refund.ID {
+		n.ReportedAt = n.ReturnedAt
 	}
 	var err error
 	n.Refunded, err = minor(refund.Amount, string(refund.Currency))

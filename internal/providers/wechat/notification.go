@@ -244,7 +244,7 @@ func refunded(n psp.Notification, eventType string, reported webhookContent) (ps
 	case reported.RefundID == "" || reported.OutRefundNo == "" || reported.Amount.Refund < 1 || reported.Amount.Refund > reported.Amount.Total:
 		return psp.Notification{}, errors.New("wechat: the webhook of a refund names no refund, or no amount of the order's")
 	}
-	n.Code, n.RefundTradeNo = state, reported.RefundID
+	n.Code, n.RefundTradeNo, n.ReturnedAt = state, reported.RefundID, parseTime(reported.SuccessTime)
 	n.ToMerchant = state == refundSuccess && isMerchantAccount(reported.Receiver)
 	n.Key += ":refund:" + reported.RefundID
 	if state != refundSuccess {

@@ -72,7 +72,7 @@ func explainInvalidRefund(request psp.RefundRequest, message string) string {
 	switch began := request.Trade.StartedAt; {
 	case strings.Contains(message, "已全额退款"):
 		return codeFullyRefunded
-	case !began.IsZero() && clock.Now().Sub(began) > refundPeriod:
+	case strings.Contains(message, "超过退款期限"), !began.IsZero() && clock.Now().Sub(began) > refundPeriod:
 		return "TRADE_OVERDUE"
 	}
 	return codeInvalidRequest
@@ -141,6 +141,9 @@ func refundResult(request psp.RefundRequest, reported *refunddomestic.Refund, ca
 		result.Destination = psp.ToMerchant
 	}
 	result.Ended, result.Spent = result.Code == refundClosed, result.Code == refundClosed
+	if reported.SuccessTime != nil {
+		result.RefundedAt = *reported.SuccessTime
+	}
 	if result.Verdict == psp.Succeeded || isAnyAmount {
 		result.Paid = money.Money{Amount: *reported.Amount.Refund, Currency: currency}
 	}

@@ -14,7 +14,7 @@ BEGIN
     FOR v_charge IN
         SELECT * FROM payments.movements AS m
          WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id
-           AND (m.kind = 'charge' AND m.status = 'succeeded') IS TRUE
+           AND (m.kind IN ('charge', 'provisional_charge') AND m.status = 'succeeded') IS TRUE
          ORDER BY m.movement_id = p_order.paid_charge_id DESC, m.created_at
     LOOP
         RETURN NEXT payments.describe_payment(p_order => p_order, p_charge => v_charge);
@@ -23,4 +23,4 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.list_payments(payments.orders) IS
-'Internal: describe_payment for each succeeded charge of an order.';
+'Internal: describe_payment for each payment of an order, including the held and the provisional ones.';

@@ -9,9 +9,9 @@ SET enable_seqscan = off
 AS $function$
 BEGIN
     INSERT INTO payments.returns AS r (order_id, merchant, charge_id, provider, ordered_at, hold)
-    SELECT m.order_id, m.merchant, m.movement_id, m.provider, o.created_at, p_hold
+    SELECT m.order_id, m.merchant, m.movement_id, m.provider, coalesce(o.created_at, m.created_at), p_hold
       FROM payments.movements AS m
-      JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
+      LEFT JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
      WHERE m.merchant = p_merchant AND m.movement_id = p_charge_id AND (m.status = 'succeeded') IS TRUE
     ON CONFLICT (order_id, merchant, charge_id) DO UPDATE SET hold = coalesce(r.hold, excluded.hold);
 END;

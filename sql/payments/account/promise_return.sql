@@ -1,6 +1,8 @@
 -- Stores the decision behind a refund or repayment that was just inserted. p_adds is the amount that is new for
--- certain, as with a new refund_id of the shop. Otherwise the money pays a debt first, and raises the promise only by
--- the rest.
+-- certain, as with a new refund_id of the shop, and raises the promise. Other money does three things in turn:
+--   1. It pays the debt.
+--   2. It replaces a write-off.
+--   3. It raises the promise.
 --
 -- A refund from the provider's dashboard, or a transfer, does not count the refunds that payonce has underway. So if
 -- one of those succeeds too, it shows as an excess.
@@ -15,22 +17,38 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
+    v_taken    record;
+    v_charge   payments.movements;
     v_account  payments.payment_account;
-    v_promised bigint;
+    v_standing bigint;
+    v_sent     bigint;
+    v_raised   bigint;
+    v_replaced bigint := 0::bigint;
 BEGIN
     PERFORM payments.open_account(p_merchant => p_refund.merchant, p_charge_id => p_refund.of_id);
+    v_taken := payments.replace_provisional_refunds(p_refund => p_refund);
     v_account := payments.get_account(p_merchant => p_refund.merchant, p_charge_id => p_refund.of_id);
-    v_promised := least(v_account.paid, greatest(
-        v_account.promised + p_adds,
-        v_account.refunded + v_account.written_off + CASE
-            WHEN p_refund.origin IN ('external', 'manual') THEN v_account.external
-            ELSE v_account.underway + v_account.stranded END));
+    SELECT * INTO STRICT v_charge
+      FROM payments.movements AS m WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.of_id;
+    v_standing := v_account.written_off - v_account.replaced;
+    v_sent := v_account.refunded + CASE
+        WHEN p_refund.origin IN ('external', 'manual') THEN (payments.sum_returns(p_charge => v_charge)).external
+        ELSE v_account.underway + v_account.stranded END;
+    IF p_adds = 0 THEN
+        v_replaced := greatest(0, least(
+            v_standing, p_refund.amount - v_taken.amount, v_sent - (v_account.promised - v_standing)));
+    END IF;
+    v_raised := least(v_account.paid - v_account.promised,
+                      greatest(p_adds - v_taken.promised, v_sent - v_account.promised, 0));
+
     UPDATE payments.movements AS m
-       SET promised = coalesce(m.promised, 0) + v_promised - v_account.promised
+       SET promised = coalesce(m.promised, 0) + v_taken.promised + v_raised,
+           replaced = nullif(coalesce(m.replaced, 0) + v_taken.replaced + v_replaced, 0)
      WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.movement_id;
     -- The promise now covers any excess over the old one. Its case stays open, for a person to close.
     UPDATE payments.returns AS r
-       SET promised = v_promised, excess = greatest(r.excess - v_promised + v_account.promised, 0),
+       SET promised = v_account.promised + v_raised, replaced = r.replaced + v_replaced,
+           excess = greatest(r.excess - v_raised, 0),
            unpromised = array_remove(r.unpromised, coalesce(p_refund.retry_of, p_refund.movement_id)::text)
      WHERE r.merchant = p_refund.merchant AND r.order_id = p_refund.order_id AND r.charge_id = p_refund.of_id;
 END;

@@ -12,11 +12,12 @@ SET enable_seqscan = off
 AS $function$
 BEGIN
     UPDATE payments.returns AS r
-       SET promised = greatest(r.promised - p_refund.promised, 0)
+       SET promised = greatest(r.promised - coalesce(p_refund.promised, 0), 0),
+           replaced = greatest(r.replaced - coalesce(p_refund.replaced, 0), 0)
      WHERE r.merchant = p_refund.merchant AND r.order_id = p_refund.order_id AND r.charge_id = p_refund.of_id
-       AND p_refund.promised > 0;
+       AND (p_refund.promised > 0 OR p_refund.replaced > 0);
     UPDATE payments.movements AS m
-       SET promised = NULL
+       SET promised = NULL, replaced = NULL
      WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.movement_id;
 END;
 $function$;

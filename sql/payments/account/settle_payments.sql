@@ -17,9 +17,9 @@ DECLARE
     v_stored   payments.returns;
     v_withheld boolean := false;
 BEGIN
-    SELECT * INTO v_order
-      FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
+    v_order := payments.lock_order(p_merchant => p_merchant, p_order_id => p_order_id);
     FOR v_account IN SELECT * FROM payments.list_payments(p_order => v_order) LOOP
+        CONTINUE WHEN v_account.hold = 'provisional';
         IF v_account.charge_id = v_order.paid_charge_id THEN
             v_withheld := v_account.reason IS NOT NULL;
         END IF;
@@ -35,6 +35,9 @@ BEGIN
         PERFORM payments.update_excess_case(p_account => v_account, p_stored => v_stored);
         IF v_account.refunded - v_account.unrecorded >= v_account.paid THEN
             PERFORM payments.close_refunded_cases(p_stored => v_stored);
+        END IF;
+        IF v_account.held IS NOT NULL AND NOT v_account.needs_case THEN
+            PERFORM payments.request_held_queries(p_merchant => p_merchant, p_order_id => p_order_id);
         END IF;
         v_stored.due_at := CASE WHEN v_account.is_due
                                 THEN greatest(v_stored.paused_until, coalesce(v_stored.due_at, clock_timestamp())) END;

@@ -39,6 +39,7 @@ BEGIN
      LIMIT 1;
     v_detail := jsonb_strip_nulls(jsonb_build_object(
         'provider', v_subject.provider, 'trade_no', v_subject.trade_no,
+        'currency', nullif(v_subject.currency, p_order.currency),
         'amount', CASE WHEN p_account.hold IS NULL THEN p_account.owed ELSE p_account.at_stake END,
         'paid_by', nullif(p_order.paid_charge_id, p_stored.charge_id),
         'refund_id', CASE WHEN v_subject.kind = 'refund' THEN coalesce(v_subject.retry_of, v_subject.movement_id) END,
@@ -48,6 +49,10 @@ BEGIN
                       WHEN v_kind = 'refusal_blocked' THEN p_stored.refusal
                       WHEN v_subject.destination = 'merchant' THEN 'redirected'
                       WHEN p_account.hold <> v_kind THEN 'refunded' END));
+
+    IF v_kind = p_account.held THEN
+        v_detail := payments.describe_held_payment(p_payment => v_subject);
+    END IF;
 
     SELECT * INTO v_case
       FROM payments.cases AS c
@@ -62,7 +67,7 @@ BEGIN
         RETURN v_case.case_id;
     ELSIF v_case.kind = v_kind THEN
         UPDATE payments.cases AS c
-           SET detail = v_detail
+           SET detail = CASE WHEN v_kind = p_account.held THEN c.detail || v_detail ELSE v_detail END
          WHERE c.merchant = v_case.merchant AND c.case_id = v_case.case_id AND (v_detail ->> 'amount')::bigint > 0;
         RETURN v_case.case_id;
     END IF;

@@ -29,7 +29,8 @@ BEGIN
         PERFORM payments.open_next_case(
             p_subject => v_charge, p_kind => 'refunded_twice',
             p_detail => jsonb_strip_nulls(jsonb_build_object(
-                'provider', v_charge.provider, 'trade_no', v_charge.trade_no, 'excess', p_account.excess)));
+                'provider', v_charge.provider, 'trade_no', v_charge.trade_no, 'excess', p_account.excess,
+                'currency', CASE WHEN v_charge.held IS NOT NULL THEN v_charge.currency END)));
     END IF;
 END;
 $function$;

@@ -8,7 +8,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_amount      bigint := (p_state ->> 'order_amount')::bigint;
+    v_amount      bigint := (p_state ->> 'paid')::bigint;
     v_refunded    bigint := (p_state ->> 'refunded')::bigint;
     v_disputed    bigint := (p_state ->> 'disputed')::bigint;
     v_is_disputed boolean := v_disputed > (p_state ->> 'lost')::bigint;
@@ -31,6 +31,12 @@ BEGIN
             -- recorded by mistake, in which case the buyer is owed nothing.
             WHEN (p_state ->> 'manual')::boolean THEN 'check_repayment'
             ELSE 'refund_again' END;
+    ELSIF p_state ->> 'follows' = 'hold' AND (v_extra IS NULL OR v_is_disputed) THEN
+        -- Whatever the kind, a person must find out what is left, and then decide about that money.
+        RETURN CASE
+            WHEN v_is_disputed THEN 'await_dispute'
+            WHEN v_is_returned THEN 'await_refund'
+            WHEN p_kind IN ('order_held', 'refunded_at_provider') THEN 'decide_hold' END;
     ELSIF v_extra IS NOT NULL OR p_kind = ANY (payments.list_case_kinds(p_trait => 'second')) THEN
         RETURN CASE
             WHEN v_extra IS NOT NULL AND v_is_disputed THEN 'await_dispute'
@@ -46,9 +52,6 @@ BEGIN
         WHEN p_kind = ANY (payments.list_case_kinds(p_trait => 'offers_refund')) AND (v_is_returned OR v_disputed > 0)
             THEN CASE WHEN v_is_disputed THEN 'await_dispute' WHEN NOT v_is_returned THEN 'repay_outside'
                       WHEN v_is_underway THEN 'await_refund' ELSE 'close' END
-        WHEN p_kind = 'order_held' AND v_is_disputed THEN 'await_dispute'
-        WHEN p_kind = 'order_held' AND v_is_returned THEN 'await_refund'
-        WHEN p_kind = 'refunded_at_provider' AND (p_state ->> 'can_deliver')::boolean THEN 'decide_hold'
         WHEN p_kind = 'bank_inquiry' AND v_is_returned AND v_is_underway THEN 'await_refund'
         WHEN p_kind = 'refunded_at_provider' AND v_refunded >= v_amount THEN 'stop_delivery'
         WHEN p_kind = 'charge_stuck' AND (p_state ->> 'submitted')::boolean THEN 'await_funds' END;

@@ -18,18 +18,20 @@ DECLARE
     v_state   jsonb;
 BEGIN
     SELECT * INTO v_case FROM payments.cases AS c WHERE c.merchant = p_merchant AND c.case_id = p_case_id;
-    SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_case.order_id;
+    v_order := payments.find_order(p_merchant => p_merchant, p_order_id => v_case.order_id);
     SELECT * INTO v_charge
       FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_case.charge_id;
     v_own := payments.get_account(p_merchant => p_merchant, p_charge_id => v_order.paid_charge_id);
     v_account := CASE WHEN v_case.charge_id = v_order.paid_charge_id THEN v_own ELSE payments.get_account(
         p_merchant => p_merchant, p_charge_id => coalesce(v_charge.of_id, v_case.charge_id)) END;
     v_state := jsonb_build_object(
-        'order_amount', v_order.amount, 'returned', coalesce(v_own.paid - v_own.remainder, 0),
+        'order_amount', v_order.amount, 'paid', coalesce(v_account.paid, v_order.amount),
+        'returned', CASE WHEN v_account.currency <> v_own.currency THEN 0
+                         ELSE coalesce(v_own.paid - v_own.remainder, 0) END,
         'refunded', coalesce(v_account.refunded + v_account.underway + v_account.stranded, 0),
         'disputed', coalesce(v_account.lost + v_account.contested, 0), 'lost', coalesce(v_account.lost, 0),
         'underway', (v_account.underway + v_account.stranded > 0) IS TRUE, 'submitted', v_charge.submitted IS TRUE,
-        'written_off', coalesce(v_account.written_off, 0),
+        'written_off', coalesce(v_account.written_off, 0), 'replaced', coalesce(v_account.replaced, 0),
         'version', payments.derive_order_version(p_order => v_order));
 
     IF v_account.case_id = p_case_id THEN
@@ -58,7 +60,8 @@ BEGIN
             'charge_id', v_account.charge_id, 'failure_code', v_failed.failure_code,
             'failure_message', v_failed.failure_message,
             'later', coalesce(cardinality(v_later) * v_failed.amount, 0), 'later_refunds', v_later,
-            'unknown_remainder', v_account.hold IN ('refunded_at_provider', 'unconfirmed') IS TRUE,
+            'held', v_account.held IS NOT NULL, 'unknown_remainder',
+            v_account.hold IN ('refunded_at_provider', 'unconfirmed', 'unknown_amount', 'amount_mismatch') IS TRUE,
             'earlier', (SELECT jsonb_agg(jsonb_build_object('kind', c.kind, 'resolved_by', c.resolved_by,
                                                             'reason', c.reason) ORDER BY c.resolved_at, c.case_id)
                           FROM payments.cases AS c
@@ -66,10 +69,15 @@ BEGIN
                            AND (c.resolved_at IS NOT NULL) IS TRUE),
             'extra', CASE
                 WHEN v_account.charge_id = v_order.paid_charge_id
-                    OR v_case.kind NOT IN ('second_payment', 'paid_after_close') THEN NULL
+                    OR v_case.kind NOT IN ('second_payment', 'paid_after_close')
+                    AND (v_case.kind = v_account.held AND v_account.hold IS NULL) IS NOT TRUE THEN NULL
                 WHEN v_account.running > 0 THEN 'underway'
                 -- The provider could refund the wrong payment, or a legacy charge may have a refund that we lack.
-                WHEN v_account.owed = 0 OR v_account.owed > v_account.refundable OR v_charge.number IS NULL
+                WHEN v_account.owed = 0 OR v_account.owed > v_account.refundable
+                    OR v_charge.number IS NULL AND NOT EXISTS (
+                        SELECT 1 FROM payments.movements AS m
+                         WHERE m.merchant = p_merchant AND m.movement_id = v_charge.named_id
+                           AND m.status <> 'succeeded')
                     OR v_charge.unmarked OR v_charge.origin = 'legacy' OR starts_with(v_charge.account, '(copy of ')
                     THEN 'at_provider'
                 ELSE 'refundable' END);

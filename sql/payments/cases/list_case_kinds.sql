@@ -1,6 +1,6 @@
 -- Returns the kinds of case that have a given trait. Other functions call this instead of listing kinds themselves.
 -- internal/casetext has the text of each kind, and docs/contributing.md says how to add a kind. The traits are:
---   affects_account   describe_payment reads the case, so settle_payments must follow each change to it.
+--   affects_account   describe_payment looks for the open case, so settle_payments must follow its changes.
 --   second            The case is always about a second payment for an order that was already paid.
 --   offers_refund     The advice is to refund the order, or to deliver it instead.
 --   warning           The bank has warned of a dispute. The case is resolved when the dispute opens or the warning
@@ -11,11 +11,11 @@
 --   may_owe           While the case is open, the buyer may be owed money that the account does not show.
 --   unproven          The buyer may have made the payment for this order, but nothing proves it. During a recovery
 --                     window, the open case can block a direct debit for the order (may_repeat_lost_debit).
---   awaits_charge     The case is resolved once its payment is stored as a succeeded charge.
 --
 -- The kinds that update_account_case opens need no trait for that. A debt is second_payment, paid_after_close,
 -- refund_failed, refund_undelivered or refusal_blocked. A hold is order_held, refunded_at_provider or
--- unverified_payment, or an extra payment's kind with the cause "refunded".
+-- unverified_payment, or an extra payment's kind with the cause "refunded". A held payment's debt or hold has the kind
+-- that says why it is held: amount_mismatch, earlier_payment, unknown_order, unknown_charge or unverified_payment.
 CREATE OR REPLACE FUNCTION payments.list_case_kinds(p_trait text)
 RETURNS text[]
 LANGUAGE plpgsql
@@ -28,15 +28,15 @@ BEGIN
         SELECT k.kind FROM (VALUES
             -- A second payment arrived for a paid order.
             ('second_payment', '{second}'),
-            -- A payment's amount differs from its order's, so the payment was not applied.
+            -- A payment's amount differs from its order's, so the payment is held. Or a bank transfer is short.
             ('amount_mismatch', '{holds_charge, may_owe}'),
             -- A payment names an order that does not exist here.
-            ('unknown_order', '{awaits_charge}'),
+            ('unknown_order', '{}'),
             -- A payment names a known order, but none of its charges.
-            ('unknown_charge', '{awaits_charge, may_owe}'),
+            ('unknown_charge', '{}'),
             -- The provider's payment time is earlier than the charge's creation. The payment probably belongs to
-            -- another system, so it was not applied.
-            ('earlier_payment', '{holds_charge, unproven, awaits_charge}'),
+            -- another system, so it is held.
+            ('earlier_payment', '{unproven}'),
             -- An order was paid after its stock had been released and sold to another buyer.
             ('oversold', '{affects_account, offers_refund, ends_with_refund, holds_delivery}'),
             -- A payment arrived after its order had closed.
@@ -79,11 +79,11 @@ BEGIN
             -- The statement and the database have different amounts.
             ('other_amount', '{}'),
             -- The statement has a refund that the database lacks.
-            ('unknown_refund', '{affects_account}'),
+            ('unknown_refund', '{}'),
             -- The database has a refund that no statement lists.
             ('missing_refund', '{may_owe}'),
             -- The statement has a chargeback.
-            ('disputed', '{affects_account, may_owe}'),
+            ('disputed', '{may_owe}'),
             -- The statement reverses a payment that succeeded here.
             ('payment_reversed', '{affects_account, holds_delivery}'),
             -- One file lists a transaction twice.

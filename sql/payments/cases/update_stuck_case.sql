@@ -27,7 +27,7 @@ BEGIN
          WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.kind = v_kind
            AND (starts_with(c.event_key || '#', p_attempt.movement_id || '#') AND c.resolved_at IS NULL) IS TRUE;
     END IF;
-    -- A charge with a case such as amount_mismatch is waiting for an operator, and not for its provider.
+    -- A charge with the case of a short transfer is waiting for an operator, and not for its provider.
     IF v_is_stuck AND NOT EXISTS (
         SELECT 1 FROM payments.cases AS c
          WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id

@@ -23,7 +23,9 @@ BEGIN
         IF v_moved OR p_before.debiting AND NOT p_after.debiting THEN
             PERFORM payments.settle_order(p_merchant => p_after.merchant, p_order_id => p_after.order_id);
         END IF;
-        IF p_before.debiting AND NOT p_after.debiting AND (p_after.direct IS NOT TRUE OR p_before.submitted) THEN
+        IF p_before.debiting AND NOT p_after.debiting AND (p_after.direct IS NOT TRUE OR p_before.submitted)
+            AND p_evidence.mismatch IS NOT TRUE
+        THEN
             -- A bank debit has failed. The buyer may have left days ago, believing that the order is paid, so notify
             -- the shop.
             PERFORM payments.emit_event(p_merchant => p_after.merchant, p_order_id => p_after.order_id, p_kind => 'debit_failed',

@@ -6,6 +6,9 @@
 --      unresolved, the server queries the provider. The server may resend the same reference only if the provider
 --      reports "not found". may_send must also allow the resend.
 --   3. Otherwise the rules in the header of decide_charge apply. If they allow a charge, add_charge starts it.
+--   4. A held payment turns some of those outcomes into charge_in_progress, until staff decide or the money is back.
+--      It prevents a new charge if the buyer may have paid with it, and always prevents order_closed, which would say
+--      that nothing was paid.
 -- If two charges are paid despite these rules, credit_payment handles the second payment.
 --
 -- Under rule 2, a direct debit is resent only if one of these guarantees also holds (see mayResend in
@@ -92,6 +95,11 @@ BEGIN
                                          p_may_repeat => v_may_repeat, p_checked => p_checked, p_replaces => p_replaces, p_now => v_now,
                                          p_off_session => p_off_session);
     v_row := v_decision.charge;
+    IF v_decision.outcome IN ('claimed', 'close_first', 'order_closed') AND v_order.uneventful IS NOT TRUE THEN
+        IF payments.awaits_review(p_order => v_order, p_if_paid => v_decision.outcome <> 'order_closed') THEN
+            v_decision.outcome := 'charge_in_progress';
+        END IF;
+    END IF;
     IF v_decision.outcome = 'order_closed' THEN
         -- order_closed tells the client that nothing was paid. But if commits were lost, they may have included a
         -- payment at any provider. So the order must first be looked up at every provider, not only this request's.

@@ -33,6 +33,7 @@ DECLARE
     v_now     timestamptz := clock_timestamp();
     v_order   payments.orders;
     v_paid    payments.movements;
+    v_account payments.payment_account;
     -- A payment time more than ten minutes before the charge was created cannot be right, and counts as unknown. A
     -- wrong time zone can cause such a time.
     v_paid_at timestamptz := CASE WHEN p_evidence.paid_at >= p_charge.created_at - interval '10 minutes' THEN p_evidence.paid_at END;
@@ -84,6 +85,16 @@ BEGIN
            due_at = NULL, updated_at = v_now, withheld = p_evidence.dispute_amount IS NOT NULL,
            lane = regexp_replace(o.lane, '^[a-z_]+', 'paid'), uneventful = o.uneventful AND v_confirm
      WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id;
+    IF v_order.uneventful IS NOT TRUE THEN
+        -- The payment may have refunds or disputes already, from a statement or from when it was held.
+        PERFORM payments.update_refunded(p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id);
+        v_account := payments.get_account(p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id);
+        v_confirm := v_confirm AND v_account.reason IS NULL;
+        UPDATE payments.orders AS o
+           SET withheld = true
+         WHERE o.merchant = p_charge.merchant AND o.order_id = p_charge.order_id AND v_account.reason IS NOT NULL;
+    END IF;
+
     -- The buyer may have another payment page open. Make those charges due, so that the reconciler closes them.
     UPDATE payments.movements AS m
        SET due_at = v_now
@@ -102,7 +113,7 @@ BEGIN
         PERFORM payments.settle_payments(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
     END IF;
     -- An extra payment may have come first, and may have lost more than its own amount.
-    IF NOT v_order.uneventful AND v_confirm THEN
+    IF NOT v_order.uneventful AND (v_confirm OR v_account.reason IS NOT NULL) THEN
         PERFORM payments.settle_payments(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
     END IF;
     IF v_order.status = 'closed' THEN

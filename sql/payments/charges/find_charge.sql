@@ -1,5 +1,5 @@
 -- Finds the charge that a provider's report is about. It does not check the charge's owner or amount, which
--- match_attempt does afterwards.
+-- match_attempt does afterwards. It never returns a held payment, which find_held_payment finds.
 CREATE OR REPLACE FUNCTION payments.find_charge(p_evidence payments.evidence)
 RETURNS payments.movements
 LANGUAGE plpgsql
@@ -19,7 +19,8 @@ BEGIN
           FROM payments.movements AS m
          WHERE (v_account = '' OR m.merchant = v_account)
            AND m.trade_no COLLATE "C" = p_evidence.trade_no AND m.provider = p_evidence.provider AND m.account = p_evidence.account
-           AND m.kind = 'charge' AND (coalesce(p_evidence.number = p_evidence.mark, p_evidence.number IS NULL)
+           AND m.kind = 'charge' AND m.held IS NULL
+           AND (coalesce(p_evidence.number = p_evidence.mark, p_evidence.number IS NULL)
                                       OR m.origin IN ('imported_paid', 'imported_unpaid'))
          ORDER BY m.status = 'succeeded' DESC, m.created_at
          LIMIT 1;
@@ -47,6 +48,7 @@ BEGIN
       JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
      WHERE (v_account = '' OR m.merchant = v_account)
        AND m.order_id = v_order_id AND m.provider = p_evidence.provider AND m.account = p_evidence.account AND m.kind = 'charge'
+       AND m.held IS NULL
        AND (m.number = p_evidence.number OR m.number IS NULL AND (m.trade_no = p_evidence.trade_no OR m.origin <> 'external'))
      ORDER BY m.trade_no = p_evidence.trade_no IS TRUE DESC, m.number IS NULL,
               (m.trade_no <> p_evidence.trade_no AND m.status = 'succeeded') IS TRUE, m.movement_id = o.paid_charge_id IS TRUE DESC,

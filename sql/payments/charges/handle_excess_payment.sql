@@ -42,6 +42,9 @@ BEGIN
     -- provider could then refund the wrong payment, so no refund is made automatically.
     IF v_hold IS NULL AND p_auto_refund AND p_charge.number IS NOT NULL
         AND ('imported_paid' IN (p_charge.origin, p_paid_by.origin)) IS NOT TRUE
+        -- Some of it may have gone back while it was held or provisional.
+        AND (payments.get_account(p_merchant => p_charge.merchant, p_charge_id => p_charge.movement_id)).owed
+            = p_charge.amount
     THEN
         v_refund := payments.add_automatic_refund(p_charge => p_charge, p_amount => p_charge.amount);
         PERFORM payments.write_journal(p_attempt => v_refund, p_event => 'payment_goes_back', p_detail => jsonb_build_object('why', v_reason));

@@ -13,6 +13,7 @@ DECLARE
 BEGIN
     RETURN coalesce(
         (payments.find_charge(p_evidence => v_evidence)).merchant,
+        nullif((payments.find_held_payment(p_evidence => v_evidence, p_request => NULL)).merchant, ''),
         nullif(payments.find_charge_owner(p_charge_id => v_evidence.mark, p_prefix => p_prefix, p_order_id => v_evidence.order_id), ''));
 END;
 $function$;

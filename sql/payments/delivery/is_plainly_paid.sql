@@ -15,7 +15,7 @@ BEGIN
     ELSIF NOT p_order.listed THEN
         RETURN true;
     END IF;
-    -- A statement's case names a listed merchant even if its order does not exist yet, and then marks nothing.
+    -- A case or a held payment names a listed merchant even if its order does not exist yet, and then marks nothing.
     PERFORM 1 FROM payments.cases AS c WHERE c.merchant = p_order.merchant AND c.order_id = p_order.order_id;
     RETURN NOT FOUND;
 END;

@@ -42,6 +42,8 @@ BEGIN
     v_charge := payments.find_charge(p_evidence => v_evidence);
     IF (v_charge.merchant, v_charge.order_id) <> (p_merchant, p_order_id) THEN
         RETURN 'number_taken';
+    ELSIF (payments.find_held_payment(p_evidence => v_evidence, p_request => v_charge)).held = 'amount_mismatch' THEN
+        RETURN 'order_mismatch';
     END IF;
     INSERT INTO payments.orders (
         order_id, merchant, listed, amount, currency, status, lane, uneventful, created_at, updated_at)

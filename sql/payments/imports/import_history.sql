@@ -20,6 +20,8 @@ DECLARE
     v_payment payments.evidence := p_evidence;
     v_charge  payments.movements := p_charge;
     v_refund  jsonb;
+    v_before  text[] := ARRAY(SELECT m.movement_id::text FROM payments.movements AS m
+                               WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id);
     v_added   text[];
     v_open    text[];
 BEGIN
@@ -43,17 +45,19 @@ BEGIN
     END LOOP;
     PERFORM payments.record_refunded_total(p_charge => v_charge, p_total => p_evidence.refunded_total);
 
-    -- Few providers date a refund, so these rows get the payment's date. With today's, they would be missing from
-    -- today's statement, and would count as proof of lost commits. An open dispute keeps today's, to stay watched.
+    -- A row that the provider has not dated gets the payment's date. With today's, it would count as proof of lost
+    -- commits. An open dispute keeps today's, to stay watched.
     v_added := ARRAY(
         SELECT m.movement_id::text FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id
-           AND (m.of_id = p_charge.movement_id AND m.created_at >= v_now
+           AND (m.of_id = p_charge.movement_id AND m.movement_id <> ALL (v_before)
                 AND (m.kind = 'refund' OR m.status <> 'pending')
                 OR v_is_new AND m.movement_id = p_charge.movement_id) IS TRUE);
     UPDATE payments.movements AS m
-       SET created_at = p_charge.created_at,
-           updated_at = CASE WHEN m.status = 'pending' THEN m.updated_at ELSE p_charge.created_at END
+       SET created_at = CASE WHEN m.kind <> 'charge' AND m.paid_at IS NOT NULL THEN m.created_at
+                             ELSE p_charge.created_at END,
+           updated_at = CASE WHEN m.status = 'pending' THEN m.updated_at
+                             ELSE coalesce(m.paid_at, p_charge.created_at) END
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id
        AND (m.movement_id = ANY (v_added)) IS TRUE;
     PERFORM payments.note_late_change(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id,

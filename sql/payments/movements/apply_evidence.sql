@@ -25,6 +25,11 @@ DECLARE
 BEGIN
     SELECT * INTO STRICT v_old FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id FOR NO KEY UPDATE;
     v_evidence := payments.screen_evidence(p_attempt => v_old, p_evidence => p_evidence);
+    IF v_old.held IS NOT NULL OR v_evidence.mismatch OR v_evidence.source = 'operator' THEN
+        -- Booking a payment may have changed the row.
+        SELECT * INTO STRICT v_old
+          FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
+    END IF;
     -- The provider has not applied this refund, so decide whether the reconciler may resend it. If it may, the refund
     -- stays unresolved instead of failing. The reconciler resends only refunds that no client request is handling
     -- (unattended) or that payonce started itself (automatic). It never resends after an operator's report, because

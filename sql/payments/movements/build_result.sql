@@ -22,6 +22,8 @@ BEGIN
     v_result.movement := p_attempt;
     IF p_attempt.of_id IS NOT NULL THEN
         SELECT * INTO v_charge FROM payments.movements AS m WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.of_id;
+        -- A held payment has no reference of ours, so its refund names the one that the provider reported.
+        v_charge.number := coalesce(v_charge.number, v_charge.reported_number);
         v_result.payment := v_charge;
     END IF;
     RETURN v_result;

@@ -89,7 +89,8 @@ BEGIN
         -- closes the charge when the order expires, even if the provider would accept a later payment.
         attempt.payable_until := least(evidence.payable_until, attempt.payable_until);
         attempt.debiting := attempt.status = 'pending' AND evidence.debiting IS TRUE;
-        attempt.unmarked := attempt.unmarked AND evidence.mark IS NULL AND evidence.source <> 'operator';
+        attempt.unmarked := attempt.unmarked
+            AND (attempt.held IS NOT NULL OR evidence.mark IS NULL AND evidence.source <> 'operator');
     END IF;
     IF attempt.status = 'pending' AND evidence.result = 'pending' THEN
         attempt.submitted := evidence.submitted IS TRUE;

@@ -33,6 +33,14 @@ BEGIN
                    AND v_charge.trade_no = ANY (p_evidence.other_ids || p_evidence.trade_no)) IS TRUE;
     v_match.outcome := CASE
         WHEN v_charge.movement_id IS NULL THEN 'unknown'
+        -- A held payment is what its first report said. A query under its reference may show a later payment.
+        WHEN v_charge.held IS NOT NULL THEN CASE
+            WHEN p_evidence.source = 'query' AND v_refund.movement_id IS NULL
+                AND v_charge.trade_no <> p_evidence.trade_no THEN 'other_payment'
+            WHEN p_evidence.source = 'statement' AND v_charge.amount_unknown IS NOT TRUE
+                AND (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)
+                THEN 'amount_mismatch'
+            ELSE 'matched' END
         -- A recorded payment takes its refunds and disputes, even if an operator accepted it with another amount.
         WHEN v_charge.status = 'succeeded' AND v_charge.trade_no = p_evidence.trade_no AND p_evidence.source = 'webhook'
             AND NOT v_charge.unmarked AND num_nonnulls(p_evidence.refund_amount, p_evidence.dispute_id) > 0
@@ -41,9 +49,12 @@ BEGIN
         -- it was sent (the mark). The last eight digits of a charge ID are a hash of the installation, merchant and
         -- order (see find_charge_owner), so all our charges of one order share them. A mark with other digits is
         -- therefore not ours. Skip this check for an external charge (a second payment on one payment page), because
-        -- its ID was never sent to the provider.
+        -- its ID was never sent to the provider. An imported charge was never sent with a mark either, so its
+        -- system's own text in that field means nothing.
         WHEN right(p_evidence.mark, 8) <> right(v_charge.movement_id, 8) AND v_charge.origin <> 'external'
-            AND NOT v_is_known AND (v_charge.number IS NOT NULL OR starts_with(p_evidence.mark, 'ch_')) THEN 'foreign'
+            AND NOT v_is_known AND (starts_with(p_evidence.mark, 'ch_')
+                OR v_charge.number IS NOT NULL AND v_charge.origin NOT IN ('imported_paid', 'imported_unpaid'))
+            THEN 'foreign'
         WHEN p_evidence.mark IS NULL AND v_charge.failure_code = 'number_in_use' AND right(v_charge.number, char_length(v_charge.order_id)) = v_charge.order_id THEN 'foreign'
         WHEN (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)
             AND (p_evidence.other_amount, p_evidence.other_currency) IS DISTINCT FROM (v_charge.amount, v_charge.currency) THEN 'amount_mismatch'

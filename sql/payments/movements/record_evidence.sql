@@ -21,7 +21,7 @@ DECLARE
     v_row      payments.movements;
     v_evidence payments.evidence;
 BEGIN
-    PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
+    PERFORM payments.lock_order(p_merchant => p_merchant, p_order_id => p_order_id);
     IF p_evidence IS NULL THEN
         SELECT * INTO STRICT v_row FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
     ELSIF p_evidence ->> 'result' IN ('succeeded', 'pending', 'declined', 'closed', 'returned', 'not_applied', 'unknown') THEN

@@ -1,5 +1,5 @@
 -- Checks that a provider's report is about this attempt. If the report is about another payment or refund, none of its
--- facts are applied to the attempt. A case opens if that other payment or refund has moved money and needs review.
+-- facts are applied to the attempt. Another payment is booked and held (hold_payment). Another refund opens a case.
 --
 -- A report can make a charge succeed only if it has the payment's amount and currency, which an adapter gives only with
 -- the provider's success status. An operator's finding is the one exception.
@@ -13,26 +13,42 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_outcome  text := (payments.match_attempt(p_evidence => p_evidence, p_attempt => p_attempt)).outcome;
-    v_case_key text := coalesce(CASE WHEN p_attempt.kind = 'refund' THEN p_evidence.refund_trade_no END,
-                                p_evidence.trade_no, p_attempt.movement_id);
+    v_report   payments.evidence := p_evidence;
+    v_outcome  text;
+    v_held     payments.movements;
+    v_order    payments.orders;
+    v_case_key text := coalesce(p_evidence.refund_trade_no, p_evidence.trade_no, p_attempt.movement_id);
     v_evidence payments.evidence;
     v_detail   jsonb;
 BEGIN
-    IF v_outcome = 'matched' THEN
-        v_evidence := p_evidence;
+    IF p_evidence.source = 'operator' THEN
+        -- Only the provider names an ID. One that an operator has typed is kept for searches.
+        v_report.other_ids := ARRAY[p_evidence.trade_no, p_evidence.refund_trade_no];
+        v_report.trade_no := NULL;
+        v_report.refund_trade_no := NULL;
+    END IF;
+    v_outcome := (payments.match_attempt(p_evidence => v_report, p_attempt => p_attempt)).outcome;
+    IF p_attempt.held IS NOT NULL THEN
+        PERFORM payments.update_held_payment(
+            p_payment => p_attempt, p_evidence => v_report, p_request => NULL, p_cause => p_attempt.held)
+          WHERE v_outcome = 'matched' AND p_evidence.source = 'query';
+    ELSIF p_attempt.kind = 'charge' AND p_evidence.result IN ('succeeded', 'returned') THEN
+        v_held := payments.hold_payment(p_request => p_attempt, p_evidence => v_report, p_outcome => v_outcome);
+    END IF;
+    IF v_outcome = 'matched' AND v_held.movement_id IS NULL THEN
         IF p_attempt.kind = 'charge' AND p_attempt.status <> 'succeeded' AND p_evidence.result = 'succeeded'
             AND p_evidence.source <> 'operator' AND num_nulls(p_evidence.amount, p_evidence.currency) > 0
         THEN
-            v_evidence.result := 'unknown';
+            v_report.result := 'unknown';
         END IF;
-        RETURN v_evidence;
+        RETURN v_report;
     END IF;
+
     v_evidence.source := p_evidence.source;
     v_evidence.result := 'unknown';
     v_evidence.mismatch := true;
     v_evidence.unattended := p_evidence.unattended;
-    v_evidence.code := v_outcome;
+    v_evidence.code := coalesce(v_held.held, v_outcome);
     v_detail := payments.describe_evidence(p_evidence => p_evidence)
                 || jsonb_build_object('provider', p_attempt.provider, 'number', coalesce(p_attempt.number, p_attempt.order_id));
     IF v_outcome = 'foreign' THEN
@@ -43,21 +59,34 @@ BEGIN
             PERFORM payments.open_case(p_merchant => p_attempt.merchant, p_kind => 'unverified_payment', p_order_id => p_attempt.order_id,
                                        p_charge_id => p_attempt.movement_id, p_event_key => p_attempt.movement_id, p_detail => v_detail);
         END IF;
-    ELSIF v_outcome IN ('amount_mismatch', 'earlier_payment') AND p_evidence.result IN ('succeeded', 'returned') THEN
-        -- An amount_mismatch case tells the operator what to do about a payment. That advice does not fit a refund, so
-        -- a refund gets a refunded_twice case.
-        v_outcome := CASE WHEN p_attempt.kind = 'refund' THEN 'refunded_twice' ELSE v_outcome END;
+    ELSIF v_outcome NOT IN ('matched', 'amount_mismatch', 'earlier_payment')
+        OR p_evidence.result NOT IN ('succeeded', 'returned')
+    THEN
+        NULL; -- The report proves nothing about this attempt.
+    ELSIF p_attempt.kind = 'refund' THEN
         PERFORM payments.open_case(
-            p_merchant => p_attempt.merchant, p_kind => v_outcome, p_order_id => p_attempt.order_id,
-            p_charge_id => coalesce(p_attempt.of_id, p_attempt.movement_id), p_event_key => v_case_key, p_detail => v_detail);
-        -- The provider has a different payment or refund under this attempt's reference, so the reference cannot be
-        -- used again. The attempt stays unresolved until an operator has closed the case, and then fails.
-        IF EXISTS (SELECT 1 FROM payments.cases AS c
-                    WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.kind = v_outcome
-                      AND c.event_key = v_case_key AND c.resolved_at IS NOT NULL)
+            p_merchant => p_attempt.merchant, p_kind => 'refunded_twice', p_order_id => p_attempt.order_id,
+            p_charge_id => p_attempt.of_id, p_event_key => v_case_key, p_detail => v_detail);
+        -- The provider has a different refund under this attempt's reference, so the reference cannot be used again.
+        -- The attempt stays unresolved until an operator has closed the case, and then fails.
+        PERFORM 1 FROM payments.cases AS c
+          WHERE c.merchant = p_attempt.merchant AND c.order_id = p_attempt.order_id AND c.kind = 'refunded_twice'
+            AND c.event_key = v_case_key AND c.resolved_at IS NOT NULL;
+        v_evidence.result := CASE WHEN FOUND THEN 'declined' ELSE 'unknown' END;
+        v_evidence.spent := FOUND;
+    ELSIF p_attempt.status = 'succeeded' THEN
+        PERFORM payments.correct_amount(p_charge => p_attempt, p_evidence => p_evidence)
+          WHERE v_held.movement_id IS NULL AND (p_attempt.trade_no <> p_evidence.trade_no) IS NOT TRUE;
+    ELSE
+        -- Another payment has used up the request's reference, so the request fails. A client that still waits for its
+        -- result would take that for a decline, so its request stays in doubt until staff decide or the money is back.
+        v_order := payments.find_order(p_merchant => p_attempt.merchant, p_order_id => p_attempt.order_id);
+        v_evidence.spent := true;
+        IF p_attempt.status NOT IN ('processing', 'in_doubt') OR p_evidence.source = 'operator'
+            OR v_order.cancelled_at IS NOT NULL OR NOT payments.awaits_review(p_order => v_order, p_if_paid => false)
         THEN
             v_evidence.result := 'declined';
-            v_evidence.spent := true;
+            v_evidence.message := 'the provider reports a payment under this reference that does not match the request';
         END IF;
     END IF;
     v_evidence.conclusive := v_evidence.result = 'declined';

@@ -31,6 +31,9 @@ BEGIN
         -- so the charge stays succeeded, and the returned money is recorded as a full refund.
         v_evidence.result := 'succeeded';
         v_evidence.refunded_total := p_attempt.amount;
+    ELSIF p_evidence.result = 'pending' AND p_evidence.source = 'query' AND p_evidence.conclusive THEN
+        -- This refund had succeeded before the query began, and its provider lets a refund become unfinished again.
+        v_evidence.result := CASE WHEN p_attempt.status = 'succeeded' THEN 'reopened' ELSE 'pending' END;
     ELSIF p_evidence.result = 'succeeded' AND p_attempt.status <> 'succeeded' AND p_attempt.reversal_sent_at IS NOT NULL
         AND (p_evidence.source <> 'operator' OR p_attempt.reversal_sent_at > p_now - c_reversal_time)
     THEN

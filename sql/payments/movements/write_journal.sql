@@ -14,6 +14,12 @@ BEGIN
         v_detail := v_detail || jsonb_build_object('refund_id', coalesce(p_attempt.retry_of, p_attempt.movement_id), 'amount', p_attempt.amount,
                                                    'attempt', nullif(p_attempt.attempt, 1));
     END IF;
+    -- The timeline shows money that payonce did not move at the provider's date, if it learned of that much later.
+    IF p_attempt.origin IN ('external', 'imported_paid') AND p_attempt.paid_at < v_now - interval '1 minute'
+        AND p_event IN ('charge_succeeded', 'payment_held', 'refund_succeeded', 'dispute_opened')
+    THEN
+        v_detail := v_detail || jsonb_build_object('occurred_at', p_attempt.paid_at);
+    END IF;
     INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
     VALUES (p_attempt.merchant, p_attempt.order_id, coalesce(p_attempt.of_id, p_attempt.movement_id), p_event, jsonb_strip_nulls(v_detail), v_now);
     -- update_summaries rereads only recent attempts, so a change to an older attempt must be queued for it. The header

@@ -92,7 +92,7 @@ BEGIN
           FROM payments.movements AS m WHERE m.movement_id = ANY (v_keys);
     END IF;
     SELECT jsonb_agg(f.shown), array_agg(f.order_id) INTO v_rows, v_keys FROM (
-        SELECT r - 'charge_id' || jsonb_build_object('provider', p.provider), r ->> 'order_id'
+        SELECT r || jsonb_build_object('provider', p.provider), r ->> 'order_id'
           FROM jsonb_array_elements(v_rows) AS r,
                coalesce(r #>> '{detail,provider}', v_known ->> ((r ->> 'merchant') || chr(1) || (r ->> 'charge_id')))
                AS p (provider)
@@ -107,14 +107,15 @@ BEGIN
            || jsonb_object_agg(CASE WHEN o.listed THEN o.merchant ELSE '' END || chr(1) || o.order_id,
                                jsonb_build_array(o.merchant, o.currency)) INTO v_known
       FROM payments.orders AS o WHERE o.order_id = ANY (v_keys);
-    SELECT jsonb_agg(r.value || jsonb_build_object(
+    SELECT jsonb_agg(r.value - 'charge_id' || jsonb_build_object(
                'order_known', o.known IS NOT NULL,
                'merchant', coalesce(o.known ->> 0, nullif(r.value ->> 'merchant', '')),
                'currency', coalesce(r.value #>> '{detail,currency}', o.known ->> 1))
-           || CASE WHEN r.value ->> 'resolved_at' IS NULL AND o.known IS NOT NULL
-                   THEN jsonb_build_object('state', payments.describe_open_case(
-                            p_merchant => o.known ->> 0, p_case_id => (r.value -> 'case_id')::bigint))
-                   ELSE '{}' END ORDER BY r.ordinality)
+           || CASE WHEN r.value ->> 'resolved_at' IS NULL
+                             AND (o.known IS NOT NULL OR r.value ->> 'charge_id' IS NOT NULL)
+                        THEN jsonb_build_object('state', payments.describe_open_case(
+                            p_merchant => r.value ->> 'merchant', p_case_id => (r.value -> 'case_id')::bigint))
+                        ELSE '{}' END ORDER BY r.ordinality)
       INTO v_rows
       FROM jsonb_array_elements(v_rows) WITH ORDINALITY AS r,
            LATERAL (SELECT v_known -> ((r.value ->> 'merchant') || chr(1) || (r.value ->> 'order_id'))) AS o (known);
@@ -127,7 +128,8 @@ $function$;
 COMMENT ON FUNCTION payments.operator_case_list(bigint, text, text, text, interval, text, text, timestamptz, timestamptz, jsonb, int) IS
 'For operators: p_limit cases (1 to 100000) as "rows": the open ones, first those that are due first, then the oldest; then the
 resolved ones, the newest first. p_state is open or resolved, p_older_than the time since a case was opened, p_from and p_until bound
-when it was; null means no filter. order_known tells whether the order is one of ours; an open case of such an order has the state
+when it was; null means no filter. order_known tells whether the order is one of ours; an open case of such an order,
+or of a held payment, has the state
 of describe_open_case. "next" is p_after for the page that follows,
 null on the last one: a page of one provider or of a busy period may have few rows or none, and others follow.
 Raises IK014 for arguments out of range.';

@@ -29,7 +29,7 @@ DECLARE
     v_order   payments.orders;
     v_account payments.payment_account;
     v_outcome text;
-    v_case_id bigint;
+    v_case    payments.cases;
 BEGIN
     PERFORM payments.require_operator(p_actor => p_actor, p_reason => p_reason);
     PERFORM payments.require_local(p_merchant => p_merchant);
@@ -53,15 +53,15 @@ BEGIN
     END IF;
 
     v_now := clock_timestamp();
-    FOR v_case_id IN
-        SELECT c.case_id FROM payments.cases AS c
+    FOR v_case IN
+        SELECT c.* FROM payments.cases AS c
           JOIN payments.movements AS m ON m.merchant = c.merchant AND m.movement_id = c.charge_id
          WHERE c.merchant = p_merchant AND c.order_id = p_order_id AND m.merchant = p_merchant
            AND (c.written_off > 0 AND v_account.charge_id IN (m.movement_id, m.of_id)) IS TRUE
          ORDER BY c.resolved_at DESC
     LOOP
-        EXIT WHEN v_account.remainder > v_account.written_off;
-        UPDATE payments.cases AS c SET written_off = NULL WHERE c.merchant = p_merchant AND c.case_id = v_case_id;
+        EXIT WHEN v_account.remainder > v_account.written_off - v_account.replaced;
+        PERFORM payments.change_write_off(p_case => v_case, p_amount => 0);
         v_account := payments.get_account(p_merchant => p_merchant, p_charge_id => v_account.charge_id);
     END LOOP;
     UPDATE payments.cases AS c
@@ -70,8 +70,8 @@ BEGIN
      WHERE c.merchant = p_merchant AND c.case_id = p_case_id AND c.resolved_at IS NULL
        AND c.kind <> 'refund_undelivered';
     UPDATE payments.returns AS r
-       SET promised = least(r.promised,
-               v_account.refunded + v_account.underway + v_account.stranded + v_account.written_off),
+       SET promised = least(r.promised, v_account.refunded + v_account.underway + v_account.stranded
+                                        + v_account.written_off - v_account.replaced),
            hold = NULL, released = v_account.returned > v_account.refunded
      WHERE r.merchant = p_merchant AND r.order_id = p_order_id AND r.charge_id = v_account.charge_id;
     UPDATE payments.movements AS m

@@ -66,6 +66,10 @@ BEGIN
                    m.currency, m.created_at, v_others ->> m.movement_id
               FROM payments.movements AS m
              WHERE m.movement_id = ANY (v_ids)
+               -- A provisional movement, or one of an unknown order, is found through its case.
+               AND (m.kind IN ('charge', 'refund', 'dispute')) IS TRUE
+               AND EXISTS (SELECT 1 FROM payments.orders AS o
+                            WHERE o.merchant = m.merchant AND o.order_id = m.order_id OFFSET 0)
                -- Refund IDs are unique only per merchant, so check that this row itself matches a search
                -- term.
                AND (ARRAY[lower(m.movement_id), lower(m.number), lower(m.trade_no), lower(m.idempotency_key)] && v_all OR v_others ? m.movement_id)

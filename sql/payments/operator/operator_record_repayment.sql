@@ -53,7 +53,8 @@ BEGIN
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE;
     SELECT array_agg(a.charge_id) FILTER (WHERE a.promised > a.returned), array_agg(a.charge_id)
       INTO v_debts, v_payments
-      FROM payments.list_payments(p_order => v_order) AS a;
+      FROM payments.list_payments(p_order => v_order) AS a
+     WHERE a.hold IS DISTINCT FROM 'provisional';
     SELECT * INTO v_charge
       FROM payments.movements AS m
      WHERE m.merchant = p_merchant AND m.movement_id = coalesce(p_charge_id, v_debts[1], v_payments[1]);

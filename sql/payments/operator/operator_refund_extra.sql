@@ -55,7 +55,8 @@ END;
 $function$;
 
 COMMENT ON FUNCTION payments.operator_refund_extra(text, bigint, bigint, text, text) IS
-'For operators: refunds the payment that a second_payment or paid_after_close case is about. p_returned is "returned" of the case''s state,
+'For operators: refunds the payment that a second_payment, paid_after_close or amount_mismatch case is about.
+p_returned is "returned" of the case''s state,
 as the operator saw it. Only the first "outcome" changes anything:
   queued       the reconciler sends "refund_id".
   underway     a refund of that payment has no final status yet.

@@ -18,16 +18,14 @@ BEGIN
     IF NOT FOUND THEN
         RETURN 'gone';
     END IF;
-    PERFORM 1 FROM payments.orders AS o
-      WHERE o.merchant = v_case.merchant AND o.order_id = v_case.order_id FOR NO KEY UPDATE;
-    UPDATE payments.cases AS c
-       SET written_off = NULL
-     WHERE c.merchant = v_case.merchant AND c.case_id = p_case_id AND c.written_off IS NOT NULL;
-    IF NOT FOUND THEN
+    PERFORM payments.lock_order(p_merchant => v_case.merchant, p_order_id => v_case.order_id);
+    SELECT * INTO v_case FROM payments.cases AS c WHERE c.merchant = v_case.merchant AND c.case_id = p_case_id;
+    IF v_case.written_off IS NULL THEN
         -- Waits for the standby, as guard.claim does.
         PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> '';
         RETURN 'unchanged';
     END IF;
+    PERFORM payments.change_write_off(p_case => v_case, p_amount => 0);
     INSERT INTO payments.journal (merchant, order_id, charge_id, event, detail, at)
     VALUES (v_case.merchant, v_case.order_id, v_case.charge_id, 'operator_reopen_case',
             jsonb_build_object('case_id', p_case_id, 'kind', v_case.kind, 'actor', btrim(p_actor),

@@ -33,7 +33,8 @@ BEGIN
             created_at timestamptz, locked_at timestamptz, lease_until timestamptz, completed_at timestamptz)
     )
     SELECT s.at, s.source, s.event, s.subject, s.detail
-      FROM (SELECT 1, j.entry_id, j.at, 'journal', j.event, coalesce(j.detail ->> 'refund_id', j.charge_id, j.order_id), j.detail
+      FROM (SELECT 1, j.entry_id, coalesce((j.detail ->> 'occurred_at')::timestamptz, j.at), 'journal', j.event,
+                   coalesce(j.detail ->> 'refund_id', j.charge_id, j.order_id), j.detail
               FROM payments.journal AS j WHERE j.merchant = v_merchant AND j.order_id = p_order_id
             UNION ALL
             -- The journal has no entry for the start of a charge, so it is derived from the charge's row.

@@ -31,6 +31,8 @@ BEGIN
     UPDATE payments.movements AS m
        SET due_at = v_now
      WHERE m.merchant = p_merchant AND m.order_id = p_order_id AND m.kind = 'charge' AND m.status = 'pending';
+    PERFORM payments.request_held_queries(p_merchant => p_merchant, p_order_id => p_order_id)
+      WHERE v_order.uneventful IS NOT TRUE;
     RETURN CASE WHEN payments.settle_order(p_merchant => p_merchant, p_order_id => p_order_id) THEN 'closed' ELSE 'closing' END;
 END;
 $function$;

@@ -16,12 +16,13 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    c_ranks   CONSTANT text[] := ARRAY['under_review', 'refunding', 'confirming', 'resolved', 'refunded'];
-    c_owing   CONSTANT text[] := payments.list_case_kinds(p_trait => 'may_owe');
-    v_cases   record;
-    v_charges record;
-    v_account payments.payment_account;
-    v_rank    int;
+    c_ranks     CONSTANT text[] := ARRAY['under_review', 'refunding', 'confirming', 'resolved', 'refunded'];
+    c_owing     CONSTANT text[] := payments.list_case_kinds(p_trait => 'may_owe');
+    v_cases     record;
+    v_charges   record;
+    v_account   payments.payment_account;
+    v_is_closed boolean;
+    v_rank      int;
 BEGIN
     -- A case about an order that did not exist yet is filed under the shared provider account.
     SELECT count(*) > 0 AS is_open, bool_or(c.kind = ANY (c_owing)) AS is_owing INTO v_cases
@@ -29,7 +30,7 @@ BEGIN
      WHERE c.order_id = p_order.order_id AND (c.resolved_at IS NULL) IS TRUE
        AND c.merchant IN (p_order.merchant, CASE WHEN p_order.listed THEN p_order.merchant ELSE '' END);
     SELECT bool_or(payments.blocks_order(p_charge => ROW(m.*))) AS is_debiting, bool_or(m.submitted) AS is_submitted,
-           bool_or(m.status = 'succeeded') AS is_paid
+           bool_or(m.status = 'succeeded' AND m.held IS NULL) AS is_paid, bool_or(m.status = 'succeeded') AS has_money
       INTO v_charges
       FROM payments.movements AS m
      WHERE m.merchant = p_order.merchant AND m.order_id = p_order.order_id
@@ -37,22 +38,24 @@ BEGIN
     IF v_cases.is_owing OR v_cases.is_open AND (v_charges.is_debiting OR v_charges.is_paid IS NOT TRUE) THEN
         RETURN 'under_review';
     END IF;
+    v_is_closed := (p_order.status = 'closed' OR p_order.cancelled_at IS NOT NULL
+                    OR p_order.expires_at <= clock_timestamp() AND v_charges.is_submitted IS NOT TRUE) IS TRUE;
     v_rank := CASE WHEN v_charges.is_debiting THEN array_position(c_ranks, 'confirming') END;
-    IF v_charges.is_paid THEN
+    IF v_charges.has_money THEN
         FOR v_account IN SELECT * FROM payments.list_payments(p_order => p_order) LOOP
             IF v_account.is_due AND (payments.decide_next_step(p_order => p_order, p_account => v_account)).step
                 IN ('recovering', 'case_due')
             THEN
                 RETURN 'under_review';
             END IF;
+            -- A held payment that has ended says nothing of an order that can still be paid, or if it was not ours.
+            CONTINUE WHEN v_account.held IS NOT NULL AND v_account.status NOT IN ('under_review', 'refunding')
+                AND (NOT v_is_closed OR v_account.hold IN ('provisional', 'unverified_payment'));
             -- A Citus coordinator can find the order deliverable by now.
             v_rank := least(v_rank, array_position(c_ranks, replace(v_account.status, 'paid', 'confirming')));
         END LOOP;
     END IF;
-    RETURN coalesce(c_ranks[v_rank], CASE
-        WHEN p_order.status = 'closed' OR p_order.cancelled_at IS NOT NULL
-            OR p_order.expires_at <= clock_timestamp() AND v_charges.is_submitted IS NOT TRUE THEN 'closed'
-        ELSE 'unpaid' END);
+    RETURN coalesce(c_ranks[v_rank], CASE WHEN v_is_closed THEN 'closed' ELSE 'unpaid' END);
 END;
 $function$;
 

@@ -23,7 +23,7 @@ BEGIN
     IF p_event.kind = 'case_opened' THEN
         v_payload := v_payload || jsonb_build_object('resolved_at', (
             SELECT c.resolved_at FROM payments.cases AS c WHERE c.merchant = p_event.merchant AND c.case_id = (v_payload ->> 'case_id')::bigint));
-        IF v_payload ->> 'resolved_at' IS NULL AND v_order.order_id IS NOT NULL THEN
+        IF v_payload ->> 'resolved_at' IS NULL AND (v_order.order_id IS NOT NULL OR v_payload ? 'charge_id') THEN
             v_payload := v_payload || jsonb_build_object(
                 'state', payments.describe_open_case(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
         END IF;

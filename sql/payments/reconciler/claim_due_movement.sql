@@ -29,7 +29,11 @@ DECLARE
 BEGIN
     SELECT * INTO v_order FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id FOR NO KEY UPDATE SKIP LOCKED;
     IF NOT FOUND THEN
-        RETURN NULL;
+        -- The order is locked, unless this is a held payment of an unknown order, or its refund.
+        PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = p_order_id;
+        IF FOUND THEN
+            RETURN NULL;
+        END IF;
     END IF;
     v_now := clock_timestamp();
     SELECT * INTO v_row
@@ -117,6 +121,7 @@ BEGIN
        SET inquiries = v_row.inquiries, due_at = v_row.due_at
      WHERE m.merchant = p_merchant AND m.movement_id = p_movement_id;
     v_task.scope := p_merchant;
+    v_row.number := coalesce(v_row.number, v_row.reported_number); -- A held payment is queried under that.
     v_task.movement := v_row;
     RETURN v_task;
 END;

@@ -30,7 +30,7 @@
 --
 -- A provider's Retry-After postpones the next planned query (apply_evidence). The following functions make an attempt
 -- due immediately, even during a Retry-After:
---   - request_status_query, for any attempt except an external charge, a manual repayment or one that is processing;
+--   - request_status_query, for any attempt except a second payment on one page, a repayment or one that is processing;
 --   - cancel_order and credit_payment, for an order's pending charges;
 --   - operator_ask, for an attempt that has a query planned.
 --

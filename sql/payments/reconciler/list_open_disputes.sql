@@ -12,7 +12,7 @@ DECLARE
     v_since timestamptz := clock_timestamp() - interval '180 days';
 BEGIN
     RETURN QUERY
-    SELECT (SELECT coalesce(c.number, c.order_id)::text FROM payments.movements AS c
+    SELECT (SELECT coalesce(c.number, c.reported_number, c.order_id)::text FROM payments.movements AS c
              WHERE c.merchant = d.merchant AND c.movement_id = d.of_id), d.trade_no::text
       FROM payments.movements AS d
      WHERE d.kind <> 'charge' AND d.kind COLLATE "C" = 'dispute' AND d.created_at >= v_since

@@ -1,6 +1,6 @@
 -- Makes an attempt due for a status query immediately, for example after a report that proves nothing by itself. An
 -- attempt in a final state gets at least one more query. An attempt with the status processing is not changed, because
--- a server has claimed it and is still working on it. External charges and manual repayments are not changed either.
+-- a server has claimed it and is still working on it. Neither are second payments on one page, or repayments.
 --
 -- Locks: the attempt.
 CREATE OR REPLACE FUNCTION payments.request_status_query(p_attempt payments.movements)
@@ -16,8 +16,9 @@ BEGIN
     UPDATE payments.movements AS m
        SET due_at = least(m.due_at, v_now), rechecks = CASE WHEN m.status IN ('succeeded', 'failed') THEN greatest(m.rechecks, 1) ELSE m.rechecks END
      WHERE m.merchant = p_attempt.merchant AND m.movement_id = p_attempt.movement_id AND m.status <> 'processing'
-       -- A charge is queried by our reference. An external charge, which only the provider reported, has none.
-       AND (m.origin <> 'external' OR m.kind = 'refund') AND m.origin <> 'manual';
+       -- A charge is queried by our reference. A second payment on one page has none.
+       AND (m.origin <> 'external' OR m.kind = 'refund' OR m.kind = 'charge' AND m.held IS NOT NULL)
+       AND m.origin <> 'manual';
 END;
 $function$;
 

@@ -7,7 +7,8 @@ CREATE OR REPLACE FUNCTION payments.add_external_refund(
     p_number   text,
     p_trade_no text,
     p_amount   bigint,
-    p_prefix   text DEFAULT NULL
+    p_prefix   text DEFAULT NULL,
+    p_at       timestamptz DEFAULT NULL
 )
 RETURNS payments.movements
 LANGUAGE plpgsql
@@ -17,6 +18,7 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
     v_now    timestamptz := clock_timestamp();
+    v_at     timestamptz := CASE WHEN p_at <= v_now + interval '10 seconds' THEN p_at END;
     v_id     text;
     v_ref    text;
     v_failed payments.movements;
@@ -35,10 +37,11 @@ BEGIN
                      THEN substr(v_ref, char_length(p_prefix) + 1) ELSE v_ref END;
         INSERT INTO payments.movements AS m (
             movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider, account, number, trade_no, direct,
-            amount, currency, status, origin, created_at, updated_at)
+            amount, currency, status, origin, paid_at, undated, created_at, updated_at)
         VALUES (
             v_id, 'refund', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_ref,
-            coalesce(p_trade_no, p_number), false, p_amount, p_charge.currency, 'processing', 'external', v_now, v_now)
+            coalesce(p_trade_no, p_number), false, p_amount, p_charge.currency, 'processing', 'external',
+            v_at, nullif(v_at IS NULL, false), least(v_at, v_now), v_now)
         ON CONFLICT DO NOTHING
         RETURNING m.* INTO v_row;
         EXIT WHEN FOUND;
@@ -61,9 +64,12 @@ BEGIN
        AND r.hold = 'refunded_at_provider' AND NOT EXISTS (
            SELECT 1 FROM payments.orders AS o
             WHERE o.merchant = r.merchant AND o.order_id = r.order_id AND o.paid_charge_id = r.charge_id);
+    SELECT * INTO v_row
+      FROM payments.movements AS m WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
     RETURN v_row;
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.add_external_refund(payments.movements, text, text, bigint, text) IS
-'Internal: stores an external refund of a charge. One that is known only from a total has no trade_no.';
+COMMENT ON FUNCTION payments.add_external_refund(payments.movements, text, text, bigint, text, timestamptz) IS
+'Internal: stores an external refund of a charge. One that is known only from a total has no trade_no.
+p_at: when the provider made it, if it says.';

@@ -15,7 +15,8 @@ AS $function$
 DECLARE
     v_refund  payments.movements := p_after;
     v_charge  payments.movements;
-    v_account payments.payment_account;
+    v_case    payments.cases;
+    v_sums    payments.payment_sums;
     v_moved   boolean := p_after.status <> 'in_doubt'
         AND (p_after.status, p_after.failure_kind) IS DISTINCT FROM (p_before.status, p_before.failure_kind);
 BEGIN
@@ -32,11 +33,15 @@ BEGIN
            SET destination = v_refund.destination
          WHERE m.merchant = p_after.merchant AND m.movement_id = p_after.movement_id;
         -- Staff have closed the case of an undelivered refund, and that refund has now reached the buyer.
-        UPDATE payments.cases AS c
-           SET written_off = nullif(greatest(c.written_off - p_after.amount, 0), 0)
-         WHERE c.merchant = p_after.merchant AND c.order_id = p_after.order_id
-           AND (c.kind = 'refund_undelivered' AND starts_with(c.event_key || '#', p_after.movement_id || '#')
-                AND p_after.status = 'succeeded' AND v_refund.destination IS NULL) IS TRUE;
+        FOR v_case IN
+            SELECT * FROM payments.cases AS c
+             WHERE c.merchant = p_after.merchant AND c.order_id = p_after.order_id
+               AND (c.kind = 'refund_undelivered' AND starts_with(c.event_key || '#', p_after.movement_id || '#')
+                    AND c.written_off > 0 AND p_after.status = 'succeeded' AND v_refund.destination IS NULL) IS TRUE
+        LOOP
+            PERFORM payments.change_write_off(
+                p_case => v_case, p_amount => greatest(v_case.written_off - p_after.amount, 0));
+        END LOOP;
         PERFORM payments.write_journal(p_attempt => v_refund, p_event => 'refund_redirected')
           WHERE v_refund.destination = 'merchant';
         v_moved := true;
@@ -49,8 +54,8 @@ BEGIN
         IF p_evidence.rejection IN ('refunded', 'unexplained') THEN
             SELECT * INTO STRICT v_charge
               FROM payments.movements AS m WHERE m.merchant = p_after.merchant AND m.movement_id = p_after.of_id;
-            v_account := payments.sum_returns(p_charge => v_charge);
-            IF v_account.lost + v_account.contested = 0 AND NOT payments.record_refunded_total(
+            v_sums := payments.sum_returns(p_charge => v_charge);
+            IF v_sums.lost + v_sums.contested = 0 AND NOT payments.record_refunded_total(
                 p_charge => v_charge,
                 p_total => CASE WHEN p_evidence.rejection = 'refunded' THEN v_charge.amount::bigint
                                 ELSE p_evidence.refunded_total END)

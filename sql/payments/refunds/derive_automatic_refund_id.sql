@@ -8,7 +8,8 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 'rf_' || payments.derive_digits(p_parts => ARRAY[p_charge.provider, p_charge.account, p_charge.number]);
+    RETURN 'rf_' || payments.derive_digits(
+        p_parts => ARRAY[p_charge.provider, p_charge.account, coalesce(p_charge.number, p_charge.trade_no)]);
 END;
 $function$;
 

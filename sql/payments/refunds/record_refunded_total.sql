@@ -6,7 +6,8 @@
 CREATE OR REPLACE FUNCTION payments.record_refunded_total(
     p_charge payments.movements,
     p_total  bigint,
-    p_number text DEFAULT NULL
+    p_number text DEFAULT NULL,
+    p_at     timestamptz DEFAULT NULL
 )
 RETURNS boolean
 LANGUAGE plpgsql
@@ -35,7 +36,8 @@ BEGIN
     ELSIF v_unclear THEN
         RETURN false;
     END IF;
-    v_row := payments.add_external_refund(p_charge => p_charge, p_number => p_number, p_trade_no => NULL, p_amount => v_amount);
+    v_row := payments.add_external_refund(
+        p_charge => p_charge, p_number => p_number, p_trade_no => NULL, p_amount => v_amount, p_at => p_at);
     IF p_total >= p_charge.amount THEN
         -- v_amount may be the sum of several refunds, but the webhook gave the provider's ID of the latest one only.
         -- Clear that ID, so that the row can match any of those refunds on a statement.
@@ -50,6 +52,6 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.record_refunded_total(payments.movements, bigint, text) IS
+COMMENT ON FUNCTION payments.record_refunded_total(payments.movements, bigint, text, timestamptz) IS
 'Internal: records the difference as an external refund. False: the total is null, or may include a refund of ours
 that has no result yet.';

@@ -17,22 +17,18 @@ DECLARE
     c_patience CONSTANT interval := interval '5 minutes';
     v_now      timestamptz := clock_timestamp();
     v_id       text := coalesce(p_refund.retry_of, p_refund.movement_id);
-    v_order    payments.orders;
+    v_order    payments.orders :=
+        payments.find_order(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id);
     v_stored   payments.returns;
     v_others   record;
-    v_total    bigint;
-    v_current  text;
-    v_status   text;
     -- Only a client whose first request is still running is sure to see this result in an HTTP response. Any other
     -- has been told that the refund is accepted or in doubt, and may have stopped retrying.
     v_unseen   boolean := p_unattended IS TRUE OR p_before <> 'processing' OR p_refund.request_state = 'in_flight'
         OR p_refund.inquiries > 0 OR p_refund.origin IN ('automatic', 'external');
 BEGIN
-    SELECT * INTO STRICT v_order
-      FROM payments.orders AS o WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id;
+    PERFORM payments.update_refunded(p_merchant => p_refund.merchant, p_charge_id => p_refund.of_id);
     -- A refund is represented by its latest attempt that has not failed, or by its latest attempt if all have failed.
-    SELECT least(coalesce(sum(m.amount) FILTER (WHERE r.has_arrived), 0), v_order.amount)::bigint AS total,
-           (array_agg(m.movement_id::text ORDER BY m.status = 'failed', m.attempt DESC) FILTER (WHERE r.id = v_id))[1]
+    SELECT (array_agg(m.movement_id::text ORDER BY m.status = 'failed', m.attempt DESC) FILTER (WHERE r.id = v_id))[1]
                AS current_id,
            bool_or(r.has_arrived AND r.id = v_id AND m.movement_id <> p_refund.movement_id) AS has_twin,
            -- No provider knows of a transfer, which may be recorded days after it was made.
@@ -45,19 +41,10 @@ BEGIN
                AS r (id, has_arrived)
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.of_id = p_refund.of_id
        AND (m.kind = 'refund') IS TRUE;
-    v_total := v_others.total;
-    v_current := v_others.current_id;
-    v_status := CASE WHEN v_total = 0 THEN 'paid' WHEN v_total < v_order.amount THEN 'partially_refunded'
-                     ELSE 'refunded' END;
-    UPDATE payments.orders AS o
-       SET refunded = v_total, updated_at = v_now, status = v_status,
-           lane = regexp_replace(o.lane, '^[a-z_]+', v_status)
-     WHERE o.merchant = p_refund.merchant AND o.order_id = p_refund.order_id AND o.paid_charge_id = p_refund.of_id
-       AND o.refunded <> v_total;
     UPDATE payments.movements AS m
        SET superseded = NOT m.superseded
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id
-       AND coalesce(m.retry_of, m.movement_id) = v_id AND m.superseded = (m.movement_id = v_current);
+       AND coalesce(m.retry_of, m.movement_id) = v_id AND m.superseded = (m.movement_id = v_others.current_id);
 
     SELECT * INTO v_stored
       FROM payments.returns AS r

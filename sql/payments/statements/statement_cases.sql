@@ -1,6 +1,8 @@
 -- Opens a case for each discrepancy, and resolves the cases whose discrepancy is gone. If a day has more than 200
 -- (c_most) discrepancies of one kind, they share one case. A case that an operator has resolved is not opened again.
 --
+-- It books the provisional movements in the same step, so that an account never has a debt without its line's case.
+--
 -- Locks: each order whose account changes, then its case.
 CREATE OR REPLACE FUNCTION payments.statement_cases(p_provider text, p_account text)
 RETURNS void
@@ -21,6 +23,7 @@ DECLARE
     v_case    payments.cases;
     v_kept    text[] := ARRAY[]::text[];
     v_changed payments.cases[] := ARRAY[]::payments.cases[];
+    v_booked  payments.movements[] := payments.statement_book(p_provider => p_provider, p_account => p_account);
 BEGIN
     FOR v_wanted IN
         WITH differing AS MATERIALIZED (
@@ -82,9 +85,12 @@ BEGIN
         UPDATE payments.cases AS c SET resolved_at = v_now, reason = 'the statements no longer differ'
          WHERE c.merchant = v_case.merchant AND c.case_id = v_case.case_id AND c.resolved_at IS NULL;
     END LOOP;
-    -- An account follows all of its cases at once. A refund without its reversal, for example, would seem an excess.
+    -- An account follows all of its lines at once. A refund without its reversal, for example, would seem an excess.
     FOR v_wanted IN
-        SELECT DISTINCT c.merchant, c.order_id FROM unnest(v_changed) AS c ORDER BY 1, 2
+        SELECT c.merchant, c.order_id FROM unnest(v_changed) AS c
+         UNION
+        SELECT m.merchant, m.order_id FROM unnest(v_booked) AS m
+         ORDER BY 1, 2
     LOOP
         PERFORM payments.settle_payments(p_merchant => v_wanted.merchant, p_order_id => v_wanted.order_id);
     END LOOP;

@@ -7,27 +7,11 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 DECLARE
-    v_evidence payments.evidence;
+    v_evidence payments.evidence := payments.statement_describe_line(p_line => p_line);
     v_match    payments.match;
     v_charge   payments.movements;
     v_refund   payments.movements;
 BEGIN
-    v_evidence.source := 'statement';
-    v_evidence.provider := p_line.provider;
-    v_evidence.account := p_line.account;
-    v_evidence.kind := CASE WHEN p_line.kind = 'refund' THEN 'refund' ELSE 'charge' END;
-    v_evidence.number := nullif(p_line.number, '');
-    v_evidence.trade_no := nullif(p_line.trade_no, '');
-    v_evidence.mark := nullif(p_line.mark, '');
-    IF p_line.kind = 'payment' THEN
-        v_evidence.amount := abs(p_line.amount);
-        v_evidence.currency := p_line.currency;
-        v_evidence.paid_at := p_line.at;
-    ELSIF p_line.kind = 'refund' THEN
-        v_evidence.refund_number := nullif(p_line.refund_no, '');
-        v_evidence.refund_trade_no := p_line.refund_trade_no;
-        v_evidence.refund_amount := abs(p_line.amount);
-    END IF;
 
     v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => NULL);
     IF v_match.outcome = 'unknown' THEN
@@ -41,6 +25,15 @@ BEGIN
          WHERE m.movement_id = v_evidence.mark AND m.provider = p_line.provider AND m.account = p_line.account AND m.kind = 'charge';
         v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => v_charge);
     END IF;
+    -- A payment without a date may have been booked after its month was signed off, whose figures must stay.
+    v_charge := payments.find_held_payment(
+        p_evidence => payments.statement_describe_line(p_line => p_line), p_request => v_match.charge);
+    IF v_charge.kind = 'charge' AND (v_charge.undated IS NOT TRUE OR NOT payments.statement_is_signed(
+        p_provider => p_line.provider, p_account => p_line.account, p_day => p_line.day))
+    THEN
+        v_match := payments.match_attempt(p_evidence => v_evidence, p_attempt => v_charge);
+    END IF;
+
     v_charge := v_match.charge;
 
     IF v_match.outcome = 'other_payment' AND p_line.kind <> 'payment' THEN

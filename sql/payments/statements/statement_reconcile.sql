@@ -3,8 +3,8 @@
 --   - where the statements differ from payonce's records, and the cases for those differences;
 --   - each day's opening and closing balance;
 --   - each day's total amounts and fees.
--- If a line was imported in several versions, only the version marked in_force is used. This function changes no
--- payment.
+-- If a line was imported in several versions, only the version marked in_force is used. This function changes only
+-- provisional movements.
 --
 -- Locks: as statement_cases, then the attempts that need a status query.
 CREATE OR REPLACE FUNCTION payments.statement_reconcile(p_provider text, p_account text, p_days date[])

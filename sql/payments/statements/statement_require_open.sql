@@ -13,8 +13,7 @@ DECLARE
 BEGIN
     SELECT to_char(min(m.month), 'YYYY-MM') INTO v_month
       FROM (SELECT DISTINCT d.day - extract(day FROM d.day)::int + 1 FROM unnest(p_days) AS d (day)) AS m (month)
-     WHERE (SELECT s.signed_off FROM payments.statement_signoffs AS s
-             WHERE s.month = m.month AND s.provider = p_provider AND s.account = p_account ORDER BY s.step DESC LIMIT 1);
+     WHERE payments.statement_is_signed(p_provider => p_provider, p_account => p_account, p_day => m.month);
     IF v_month IS NOT NULL THEN
         RAISE EXCEPTION 'the statements of % are signed off: reopen the month first', v_month
             USING ERRCODE = 'lock_not_available', TABLE = 'statement_signoffs', DETAIL = v_month;

@@ -1,5 +1,5 @@
 -- Reconciles imported statements again, because a status query or a webhook may have settled a difference since the
--- import. Another program's lines are matched again if their payment has since been imported as a charge.
+-- import. Other lines are matched again if an import or a recovery has since made their payment a charge.
 CREATE OR REPLACE FUNCTION payments.statement_review(p_account text)
 RETURNS void
 LANGUAGE plpgsql
@@ -33,7 +33,7 @@ BEGIN
         UPDATE payments.statement_lines AS l
            SET difference = 'unsettled'
          WHERE l.day >= v_paid_at::date - 1 AND l.provider = v_provider AND l.account = v_name
-           AND l.in_force AND NOT l.mirrored AND l.known IS NULL AND l.kind NOT IN ('fee', 'payout', 'other')
+           AND l.in_force AND NOT l.mirrored AND l.kind NOT IN ('fee', 'payout', 'other')
            AND (l.trade_no IN (SELECT unnest(v_ids)) OR l.number IN (SELECT unnest(v_ids)));
     END LOOP;
     FOR v_account IN

@@ -1,5 +1,6 @@
 -- Lists the successful movements that have no statement line, not even a placeholder line from statement_missing.
--- Repayments that operators made outside the provider (origin manual) are left out.
+-- Repayments that operators made outside the provider (origin manual) are left out, and so are provisional movements.
+-- No particular day's statement is expected to list a movement that its provider has not dated.
 CREATE OR REPLACE FUNCTION payments.statement_unlisted(p_provider text, p_account text, p_zone text, p_first date, p_last date)
 RETURNS TABLE (
     day         date,
@@ -34,11 +35,14 @@ BEGIN
     v_omits_voids := EXISTS (SELECT 1 FROM payments.statement_imports AS i WHERE i.provider = p_provider AND i.omits_voids);
     RETURN QUERY
     WITH moved AS MATERIALIZED (
-        SELECT m.created_at, m.updated_at, m.account, m.merchant, m.order_id, m.movement_id, m.kind, m.number, m.trade_no, m.currency,
+        SELECT m.created_at, d.at AS updated_at, m.undated, m.account, m.merchant, m.order_id, m.movement_id, m.kind,
+               coalesce(m.number, m.reported_number) AS number, m.trade_no, m.currency,
                CASE WHEN m.kind = 'charge' THEN m.amount::bigint ELSE -m.amount END AS amount,
                CASE WHEN m.kind = 'refund' THEN m.of_id ELSE m.movement_id END AS payment_id
-          FROM payments.movements AS m
-         WHERE m.created_at >= v_begins - c_longest AND m.created_at < v_ends AND m.updated_at >= v_begins AND m.updated_at < v_ends
+          FROM payments.movements AS m,
+               LATERAL (SELECT coalesce(CASE WHEN m.origin = 'external' THEN m.paid_at END, m.updated_at)) AS d (at)
+         WHERE m.created_at >= v_begins - c_longest AND m.created_at < v_ends AND d.at >= v_begins AND d.at < v_ends
+           AND (m.kind IN ('charge', 'refund', 'dispute') AND (m.held IS NULL OR m.undated IS NULL)) IS TRUE
            AND m.provider = p_provider AND m.account = coalesce(p_account, m.account) AND m.status = 'succeeded' AND m.origin <> 'manual'
     )
     SELECT (m.updated_at AT TIME ZONE p_zone)::date, (m.created_at AT TIME ZONE p_zone)::date, m.updated_at, m.account, m.merchant,
@@ -46,7 +50,8 @@ BEGIN
            CASE WHEN m.kind = 'charge' THEN coalesce(m.number, m.order_id) ELSE '' END, coalesce(m.trade_no, ''),
            CASE WHEN m.kind = 'refund' THEN coalesce(m.number, '') ELSE '' END, m.currency, m.amount,
            -- If a payment is voided before settlement, some providers omit both the payment and its refund.
-           m.kind <> 'dispute' AND (NOT v_omits_voids OR sum(m.amount) OVER (PARTITION BY m.merchant, m.payment_id) <> 0)
+           m.kind <> 'dispute' AND m.undated IS NULL
+               AND (NOT v_omits_voids OR sum(m.amount) OVER (PARTITION BY m.merchant, m.payment_id) <> 0)
       FROM moved AS m
      WHERE (SELECT true FROM payments.statement_lines AS l
              WHERE l.movement_id = m.movement_id AND l.account = m.account AND l.in_force LIMIT 1) IS NULL;

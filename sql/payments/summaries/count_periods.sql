@@ -1,4 +1,5 @@
 -- Recomputes the summaries of whole periods from scratch, so a repeated call is harmless and no error accumulates.
+-- Held payments and their refunds are no sales, and are left out.
 --
 -- The caller must hold the advisory lock that update_summaries takes.
 CREATE OR REPLACE FUNCTION payments.count_periods(p_from timestamptz, p_until timestamptz)
@@ -24,12 +25,15 @@ BEGIN
                    count(*) AS attempts, sum(m.amount) AS amount
               FROM payments.movements AS m
              WHERE m.movement_id >= v_first AND m.movement_id < v_last AND (m.kind = 'charge' AND m.movement_id ~ '^ch_[0-9a-f]{12}') IS TRUE
+               AND m.held IS NULL
              GROUP BY 1, 2, 3, 4, 5, 6, 7
             UNION ALL
             SELECT m.merchant, date_bin(interval '15 minutes', m.created_at, timestamptz '2000-01-01 00:00+00'), m.kind, m.provider,
                    m.currency, m.status::text, NULL::text, count(*), sum(m.amount)
               FROM payments.movements AS m
              WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'refund' AND m.created_at >= p_from AND m.created_at < p_until
+               AND (m.origin = 'client' OR (SELECT c.held IS NULL FROM payments.movements AS c
+                                             WHERE c.merchant = m.merchant AND c.movement_id = m.of_id))
              GROUP BY 1, 2, 3, 4, 5, 6) AS s;
 
     DELETE FROM payments.summaries AS s WHERE s.period >= p_from AND s.period < p_until;

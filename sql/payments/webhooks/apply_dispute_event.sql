@@ -29,7 +29,8 @@ DECLARE
 BEGIN
     SELECT jsonb_strip_nulls(jsonb_build_object(
                'provider', p_charge.provider, 'dispute_id', p_evidence.dispute_id, 'trade_no', p_charge.trade_no, 'amount', v_amount,
-               'reason', p_evidence.code, 'respond_by', p_evidence.respond_by, 'refunded', sum(m.amount)))
+               'reason', p_evidence.code, 'respond_by', p_evidence.respond_by, 'refunded', sum(m.amount),
+               'currency', CASE WHEN p_charge.held IS NOT NULL THEN p_charge.currency END))
       INTO v_detail
       FROM payments.movements AS m
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id
@@ -54,10 +55,11 @@ BEGIN
         IF NOT FOUND THEN
             INSERT INTO payments.movements AS m (
                 movement_id, kind, order_id, of_id, merchant, idempotency_key, fence, provider, account, number, direct, amount, currency,
-                status, trade_no, origin, created_at, updated_at)
+                status, trade_no, origin, paid_at, created_at, updated_at)
             VALUES (
                 v_id, 'dispute', p_charge.order_id, p_charge.movement_id, p_charge.merchant, '', 0, p_charge.provider, p_charge.account, v_id,
-                false, v_amount, p_charge.currency, 'processing', p_evidence.dispute_id, 'external', v_now, v_now)
+                false, v_amount, p_charge.currency, 'processing', p_evidence.dispute_id, 'external',
+                p_evidence.returned_at, least(p_evidence.returned_at, v_now), v_now)
             RETURNING m.* INTO v_old;
         ELSIF p_evidence.reported_at < v_old.queried_at THEN
             RETURN;

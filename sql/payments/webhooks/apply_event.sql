@@ -1,4 +1,4 @@
--- Applies a webhook to the charge that it names, then to the refund or dispute.
+-- Applies a webhook to the charge or the held payment that it names, then to the refund or dispute.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.apply_event(
@@ -19,9 +19,17 @@ DECLARE
     v_charge  payments.movements := v_match.charge;
     v_payment payments.evidence := p_evidence;
     v_order   payments.orders;
-    v_id      text;
+    v_held    payments.movements;
 BEGIN
-    IF v_match.outcome NOT IN ('matched', 'other_payment')
+    v_held := payments.hold_payment(p_request => v_charge, p_evidence => p_evidence, p_outcome => v_match.outcome);
+    IF v_held.movement_id IS NOT NULL THEN
+        PERFORM payments.apply_evidence( -- This ends the request that the payment did not match.
+            p_merchant => v_charge.merchant, p_movement_id => v_charge.movement_id, p_evidence => p_evidence)
+          WHERE v_charge.movement_id IS NOT NULL;
+        v_charge := v_held;
+    ELSIF v_charge.movement_id IS NULL THEN
+        RETURN 'conflict'; -- An import has just taken the held payment over.
+    ELSIF v_match.outcome NOT IN ('matched', 'other_payment')
         OR v_match.outcome = 'other_payment' AND p_evidence.result = 'succeeded' AND p_evidence.amount IS NULL
     THEN
         PERFORM payments.apply_evidence(p_merchant => v_charge.merchant, p_movement_id => v_charge.movement_id, p_evidence => p_evidence);
@@ -36,15 +44,9 @@ BEGIN
         END IF;
     ELSIF v_match.outcome = 'other_payment' AND p_evidence.result = 'succeeded' THEN
         -- The buyer paid twice on one payment page.
-        v_id := payments.charge_id_at(p_at => v_now) || substr(replace(gen_random_uuid()::text, '-', ''), 13);
-        INSERT INTO payments.movements AS m (
-            movement_id, order_id, merchant, idempotency_key, fence, provider, account, direct, amount, currency, status, trade_no,
-            origin, created_at, updated_at)
-        VALUES (
-            v_id, v_charge.order_id, v_charge.merchant, '', 0, v_charge.provider, v_charge.account, false, v_charge.amount, v_charge.currency,
-            'processing', p_evidence.trade_no, 'external', v_now, v_now)
-        RETURNING m.* INTO v_charge;
-        v_payment.paid_at := NULL; -- The payment predates this row, so match_attempt could reject it as earlier_payment.
+        v_payment.order_id := v_charge.order_id;
+        v_charge := payments.add_payment(
+            p_merchant => v_charge.merchant, p_evidence => v_payment, p_request => v_charge, p_cause => NULL);
     END IF;
 
     IF p_evidence.result = 'unknown' OR p_evidence.result <> 'succeeded' AND v_charge.trade_no <> p_evidence.trade_no THEN
@@ -80,7 +82,7 @@ BEGIN
         PERFORM payments.request_status_query(p_attempt => v_charge); -- The event only suggests a payment.
         RETURN 'recorded';
     ELSIF v_charge.status <> 'succeeded' OR p_evidence.result <> 'succeeded' OR p_event IN ('paid', 'finished') THEN
-        RETURN 'applied';
+        RETURN CASE WHEN v_charge.held IS NULL THEN 'applied' ELSE 'recorded' END;
     ELSIF starts_with(p_event, 'refund_') THEN
         RETURN CASE WHEN payments.apply_refund_event(p_charge => v_charge, p_event => p_event, p_evidence => p_evidence)
                     THEN 'applied' ELSE 'conflict' END;

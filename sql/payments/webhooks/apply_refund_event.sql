@@ -120,13 +120,15 @@ BEGIN
     ELSIF v_match.outcome = 'other_refund' THEN
         -- The provider made two refunds from one request.
         v_refund := payments.add_external_refund(p_charge => p_charge, p_number => p_evidence.refund_trade_no, p_trade_no => NULL,
-                                                 p_amount => coalesce(p_evidence.refund_amount, v_refund.amount));
+                                                 p_amount => coalesce(p_evidence.refund_amount, v_refund.amount),
+                                                 p_at => p_evidence.returned_at);
         IF v_evidence.result = 'succeeded' THEN
             PERFORM payments.open_refund_case(p_refund => v_refund, p_kind => 'refunded_twice');
         END IF;
     ELSIF v_refund.movement_id IS NULL AND p_evidence.refund_amount IS NOT NULL THEN
         v_refund := payments.add_external_refund(p_charge => p_charge, p_number => v_name, p_trade_no => p_evidence.refund_trade_no,
-                                                 p_amount => p_evidence.refund_amount, p_prefix => p_evidence.prefix);
+                                                 p_amount => p_evidence.refund_amount, p_prefix => p_evidence.prefix,
+                                                 p_at => p_evidence.returned_at);
     END IF;
 
     IF v_refund.movement_id IS NOT NULL THEN
@@ -144,7 +146,8 @@ BEGIN
     IF p_evidence.refunded_total IS NULL OR v_evidence.result <> 'succeeded' THEN
         RETURN true;
     END IF;
-    RETURN payments.record_refunded_total(p_charge => p_charge, p_total => p_evidence.refunded_total, p_number => v_name);
+    RETURN payments.record_refunded_total(p_charge => p_charge, p_total => p_evidence.refunded_total, p_number => v_name,
+                                          p_at => p_evidence.returned_at);
 END;
 $function$;
 

@@ -35,6 +35,7 @@ DECLARE
     v_charge   payments.movements;
     v_effect   text;
     v_is_early boolean;
+    v_is_plain boolean;
 BEGIN
     -- An event about a refund or a dispute may be the first news of its payment. screen_evidence decides that.
     v_evidence.result := CASE
@@ -60,7 +61,9 @@ BEGIN
 
     -- An event that has only a provider's ID is usually another system's. It then leaves no row.
     IF num_nonnulls(v_evidence.number, v_evidence.mark) = 0 THEN
-        IF (payments.find_charge(p_evidence => v_evidence)).movement_id IS NULL THEN
+        IF (payments.find_charge(p_evidence => v_evidence)).movement_id IS NULL
+            AND (payments.find_held_payment(p_evidence => v_evidence, p_request => NULL)).movement_id IS NULL
+        THEN
             RETURN 'foreign';
         END IF;
     END IF;
@@ -81,13 +84,22 @@ BEGIN
         v_charge := payments.adopt_charge(p_evidence => v_evidence);
     END IF;
     IF v_charge.movement_id IS NULL THEN
-        v_effect := payments.record_unknown_payment(p_event_key => p_event_key, p_event => p_event, p_evidence => v_evidence, p_prefix => p_prefix);
+        v_effect := payments.record_unknown_payment(p_event => p_event, p_evidence => v_evidence);
         v_is_early := v_effect = 'recorded'
-                      AND payments.find_charge_owner(
-                          p_charge_id => v_evidence.mark, p_prefix => p_prefix, p_order_id => v_evidence.order_id) <> '';
-    ELSE
-        PERFORM 1 FROM payments.orders AS o WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id FOR NO KEY UPDATE;
-        IF p_event = 'paid' AND p_evidence - c_plain = '{}' THEN
+            AND payments.find_charge_owner(
+                p_charge_id => v_evidence.mark, p_prefix => p_prefix, p_order_id => v_evidence.order_id) <> '';
+        -- The payment is held, since now or an earlier report. Or an import has just stored its charge.
+        v_charge := payments.find_held_payment(p_evidence => v_evidence, p_request => NULL);
+        IF v_charge.kind IS DISTINCT FROM 'charge' OR v_evidence.result <> 'succeeded' THEN
+            v_charge := payments.find_charge(p_evidence => v_evidence);
+        END IF;
+    END IF;
+    IF v_charge.movement_id IS NOT NULL THEN
+        v_effect := NULL;
+        SELECT o.uneventful INTO v_is_plain
+          FROM payments.orders AS o
+         WHERE o.merchant = v_charge.merchant AND o.order_id = v_charge.order_id FOR NO KEY UPDATE;
+        IF v_is_plain AND p_event = 'paid' AND p_evidence - c_plain = '{}' THEN
             IF payments.apply_plain_payment(p_event_key => v_key, p_charge => v_charge, p_evidence => v_evidence,
                                             p_auto_refund => p_auto_refund) THEN
                 v_effect := 'applied';
@@ -118,7 +130,7 @@ $function$;
 COMMENT ON FUNCTION payments.apply_webhook(text, text, jsonb, text, interval, boolean, text) IS
 'Applies one verified webhook, once per provider account and p_event_key within p_event_ttl.
 Acknowledge it after applied, duplicate, recorded
-(not applied; a case is open if money moved) and foreign (another system''s). After conflict, mismatch or an error, have it delivered again.
+(not applied to an order; the payment is held if money moved) and foreign (another system''s). After conflict, mismatch or an error, have it delivered again.
 p_event: waiting (query the provider), paid, finished, failed, closed, refund_partial, refund_full, refund_failed, refund_undelivered,
 refund_pending (adds a lost refund), refund_reopened (the same, or a succeeded refund is pending again),
 dispute_opened, dispute_won, dispute_lost, bank_inquiry, fraud_warning or warning_closed.

@@ -12,10 +12,14 @@ AS $function$
 DECLARE
     v_evidence payments.evidence := jsonb_populate_record(NULL::payments.evidence, '{"account": ""}' || p_evidence);
     v_match    payments.match := payments.match_attempt(p_evidence => v_evidence, p_attempt => NULL);
+    v_payment  payments.movements := payments.find_held_payment(p_evidence => v_evidence, p_request => v_match.charge);
 BEGIN
-    IF v_match.outcome = 'matched' THEN
-        PERFORM payments.add_provider_ids(p_merchant => (v_match.charge).merchant, p_charge_id => (v_match.charge).movement_id,
-                                          p_ids => v_evidence.other_ids);
+    IF v_match.outcome = 'matched' AND v_payment.kind IS DISTINCT FROM 'charge' THEN
+        v_payment := v_match.charge;
+    END IF;
+    IF v_payment.kind = 'charge' THEN
+        PERFORM payments.add_provider_ids(
+            p_merchant => v_payment.merchant, p_charge_id => v_payment.movement_id, p_ids => v_evidence.other_ids);
     END IF;
 END;
 $function$;

@@ -20,9 +20,8 @@ func TestRefundOfAWrongAmountPaysNoOrder(t *testing.T) {
 	p.deliver(p.takeWebhooks())
 	p.advance(time.Minute)
 	p.expectLedger("charge 700", "refund 700")
-	p.expectOrder("status", "processing", "deliverable", false)
-	p.expectEvents("order_confirmation", 0)
-	p.expectCases("amount_mismatch")
+	p.expectUnpaid()
+	p.expectCases()
 }
 
 func TestEventAboutAnUnpaidIntentPaysNoOrder(t *testing.T) {

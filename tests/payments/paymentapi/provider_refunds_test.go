@@ -156,6 +156,13 @@ func TestWeChatRefundLimitsAreFinal(t *testing.T) {
 		p.age(366 * 24 * time.Hour)
 		p.expect(p.refund("k1", "r1"), http.StatusPaymentRequired, "retry", "never", "provider_code", "TRADE_OVERDUE")
 	})
+	t.Run("one year at the provider", func(t *testing.T) {
+		t.Parallel()
+		p := newPurchase(t, wechatQR)
+		p.complete()
+		p.simulator.Pass(8900 * time.Hour)
+		p.expect(p.refund("k1", "r1"), http.StatusPaymentRequired, "retry", "never", "provider_code", "TRADE_OVERDUE")
+	})
 	t.Run("fifty refunds", func(t *testing.T) {
 		t.Parallel()
 		p := newPurchase(t, wechatQR)
@@ -253,6 +260,34 @@ func TestRefundThatTheBankSendsBackIsPendingAgain(t *testing.T) {
 	p.expectOrder("refunded", 1000, "payment_status", "refunded")
 	p.expectEvents("refund_notice", 1)
 	p.expectCases()
+}
+
+func TestRefundIsPendingAgainWhenItsBounceIsReportedLate(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.complete()
+	p.expect(p.refundAmount("k1", "r1", 1000), http.StatusCreated, "status", "succeeded")
+	p.act("refund_bounces")
+	p.actAndReport("refund_resumes")
+	p.expect(p.get("/v1/refunds/r1"), http.StatusOK, "status", "pending")
+	p.expectOrder("refunded", 0, "payment_status", "refunding")
+	p.advance(8 * 24 * time.Hour)
+	p.expectCases("refund_stuck")
+}
+
+func TestQueryCorrectsAPendingStatusThatWasStoredAfterTheSuccess(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.complete()
+	refund := p.expect(p.refundAmount("k1", "r1", 1000), http.StatusCreated, "status", "succeeded")
+	p.told("stripe", psp.Notification{
+		Event: psp.EventRefundReopened, Key: "overtaken", TradeNo: p.tradeNo(), Money: fen(1000), Refunded: fen(1000),
+		RefundID: "r1", RefundTradeNo: refund.field(t, "trade_no").(string),
+	})
+	p.expect(p.get("/v1/refunds/r1"), http.StatusOK, "status", "pending")
+	p.advance(10 * time.Minute)
+	p.expectAccount("refunded", nil)
+	p.expectEvents("refund_notice", 1)
 }
 
 func TestHourlyCheckReadsStripesRefunds(t *testing.T) {

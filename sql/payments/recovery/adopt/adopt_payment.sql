@@ -19,6 +19,8 @@ AS $function$
 DECLARE
     v_evidence payments.evidence := jsonb_populate_record(NULL::payments.evidence, '{"account": ""}' || p_evidence);
     v_charge   payments.movements := payments.find_charge(p_evidence => v_evidence);
+    v_held     payments.movements;
+    v_owner    text;
 BEGIN
     IF p_node <> '' THEN
         PERFORM payments.require_local(p_merchant => p_node);
@@ -30,33 +32,38 @@ BEGIN
         RETURN payments.record_evidence(p_merchant => v_charge.merchant, p_order_id => v_charge.order_id, p_movement_id => v_charge.movement_id,
                                         p_evidence => p_evidence, p_auto_refund => p_auto_refund);
     END IF;
-    IF p_merchant IS NOT NULL
-        AND payments.find_charge_owner(
-            p_charge_id => v_evidence.mark, p_prefix => v_evidence.prefix, p_order_id => v_evidence.order_id)
-            IS DISTINCT FROM ''
-    THEN
-        -- The order may be lost too. The case is then filed under the provider account, which decides where its webhook
-        -- goes. It counts for the order once the shop creates that again.
+
+    v_owner := payments.find_charge_owner(
+        p_charge_id => v_evidence.mark, p_prefix => v_evidence.prefix, p_order_id => v_evidence.order_id);
+    v_held := payments.find_held_payment(p_evidence => v_evidence, p_request => NULL);
+    IF v_owner = '' THEN
+        NULL; -- The payment is another system's.
+    ELSIF p_merchant IS NOT NULL AND v_evidence.result <> 'succeeded' THEN
+        -- A debit is in progress, so there is nothing to book yet. The order may be lost too. The case is then filed
+        -- under the provider account, which decides where its webhook goes.
         PERFORM 1 FROM payments.orders AS o WHERE o.merchant = p_merchant AND o.order_id = v_evidence.order_id FOR NO KEY UPDATE;
         PERFORM payments.open_case(p_merchant => CASE WHEN FOUND THEN p_merchant ELSE v_evidence.account END,
                                    p_kind => 'unverified_payment', p_order_id => v_evidence.order_id, p_charge_id => NULL,
                                    p_event_key => v_evidence.trade_no, p_detail => payments.describe_evidence(p_evidence => v_evidence));
-    ELSIF v_evidence.mark IS NULL AND v_evidence.number IS NOT NULL AND coalesce(v_evidence.prefix, '') = ''
-        AND EXISTS (SELECT 1 FROM payments.recoveries AS r
-                     WHERE r.detected_at >= v_evidence.paid_at AND r.since - interval '1 minute' <= v_evidence.paid_at AND r.verdict IS DISTINCT FROM 'harmless')
-    THEN
+    ELSIF p_merchant IS NOT NULL THEN
+        PERFORM payments.book_payment(p_evidence => v_evidence, p_request => NULL, p_cause => 'unverified_payment');
+    ELSIF v_held.movement_id IS NOT NULL
         -- This payment carries neither a charge ID (mark) nor our reference prefix, so only a stored charge could
-        -- identify it as ours. Without that row, reconciliation would attribute it to another system. But the row may
-        -- have been among the commits that were lost around the time of the payment. So record the payment as unknown.
-        PERFORM 1 FROM payments.cases AS c WHERE c.order_id = v_evidence.number AND c.event_key = v_evidence.trade_no;
-        IF NOT FOUND THEN
-            PERFORM payments.record_unknown_payment(p_event_key => v_evidence.number, p_event => 'paid', p_evidence => v_evidence, p_prefix => '');
-        END IF;
+        -- identify it as ours. That row may have been among the commits that were lost around the time of the payment.
+        OR v_evidence.mark IS NULL AND v_evidence.number IS NOT NULL AND coalesce(v_evidence.prefix, '') = ''
+        AND EXISTS (SELECT 1 FROM payments.recoveries AS r
+                     WHERE r.detected_at >= v_evidence.paid_at AND r.since - interval '1 minute' <= v_evidence.paid_at
+                       AND r.verdict IS DISTINCT FROM 'harmless')
+    THEN
+        v_evidence.order_id := coalesce(v_evidence.order_id, v_evidence.number);
+        PERFORM payments.book_payment(p_evidence => v_evidence, p_request => NULL, p_cause => NULL)
+          WHERE v_evidence.result = 'succeeded';
     END IF;
     RETURN payments.build_result(p_outcome => NULL, p_attempt => NULL);
 END;
 $function$;
 
 COMMENT ON FUNCTION payments.adopt_payment(jsonb, text, boolean, text) IS
-'Adopts a payment that carries our mark and returns it in movement. One whose owner is unknown opens a case for p_merchant, if given.
+'Adopts a payment that carries our mark and returns it in movement. One whose owner is unknown is held if
+p_merchant is given, or if a statement shows it as ours.
 On Citus, p_node is the merchant, which selects the worker.';

@@ -12,6 +12,8 @@ DECLARE
     v_now      timestamptz := clock_timestamp();
     v_row      payments.reference_lookups := jsonb_populate_record(NULL::payments.reference_lookups, p_done);
     v_evidence payments.evidence;
+    v_charge   payments.movements;
+    v_held     payments.movements;
 BEGIN
     UPDATE payments.reference_lookups AS l SET due_at = NULL
      WHERE (l.number, l.trade_no, l.refund_number, l.provider, l.account) = (v_row.number, v_row.trade_no, v_row.refund_number, v_row.provider, v_row.account);
@@ -24,7 +26,11 @@ BEGIN
      WHERE (l.number, l.trade_no, l.refund_number, l.provider, l.account) = (v_row.number, v_row.trade_no, v_row.refund_number, v_row.provider, v_row.account);
     SELECT v_row.provider, v_row.account, nullif(v_row.number, ''), v_row.trade_no
       INTO v_evidence.provider, v_evidence.account, v_evidence.number, v_evidence.trade_no;
-    RETURN to_jsonb(v_row) || jsonb_build_object('charge', payments.find_charge(p_evidence => v_evidence));
+    v_charge := payments.find_charge(p_evidence => v_evidence);
+    v_evidence.refund_amount := v_row.refund_amount;
+    v_held := payments.find_held_payment(p_evidence => v_evidence, p_request => v_charge);
+    RETURN to_jsonb(v_row) || jsonb_build_object(
+        'charge', CASE WHEN v_held.kind = 'charge' THEN v_held ELSE v_charge END);
 END;
 $function$;
 

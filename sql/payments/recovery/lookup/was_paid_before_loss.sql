@@ -11,7 +11,7 @@ BEGIN
     RETURN EXISTS (
         SELECT 1 FROM payments.movements AS m
          WHERE m.merchant = p_merchant AND m.order_id = p_order_id
-           AND (m.kind = 'charge' AND m.status = 'succeeded'
+           AND (m.kind = 'charge' AND m.status = 'succeeded' AND m.held IS NULL
                 AND (m.origin = 'adopted' OR m.updated_at < coalesce(p_detected_at, 'infinity'))) IS TRUE);
 END;
 $function$;

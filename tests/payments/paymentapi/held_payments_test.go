@@ -1,0 +1,252 @@
+package paymentapi_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/payonce/payonce/internal/guard"
+	"github.com/payonce/payonce/internal/i18n"
+	"github.com/payonce/payonce/internal/money"
+	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/operator/timeline"
+	"github.com/payonce/payonce/internal/providers/psp"
+	"github.com/payonce/payonce/internal/pspsim"
+)
+
+// payShort pays 7.00 of the order's 10.00 at Stripe, and returns the request.
+func (p *purchase) payShort() answer {
+	p.t.Helper()
+	charge := p.start()
+	p.actAndReport("pay_less")
+	p.expectAccount("under_review", []int64{700}, "amount_mismatch")
+	return charge
+}
+
+// expectUnpaid checks that nothing has ever treated the order as paid.
+func (p *purchase) expectUnpaid() {
+	p.t.Helper()
+	p.expectWithheld("unpaid")
+	p.expectEvents("order_confirmation", 0)
+	require.Zero(p.t, p.sum("SELECT count(*) FROM payments.movements WHERE origin = 'client' AND status = 'succeeded'"))
+}
+
+func TestChargebackOfAPartPaymentPaysNoOrder(t *testing.T) {
+	t.Parallel()
+	for _, action := range []string{"pay_part", "pay_less", "pay_more"} {
+		for _, isClosed := range []bool{false, true} {
+			t.Run(fmt.Sprint(action, "/closed ", isClosed), func(t *testing.T) {
+				t.Parallel()
+				p := newPurchase(t, twoctwopHosted)
+				p.start()
+				p.actAndReport(action)
+				p.expectAccount("under_review", nil, "amount_mismatch")
+				if isClosed {
+					p.resolveCase("amount_mismatch")
+				}
+				p.actAndReport("chargeback")
+				require.Len(t, p.column("disputes", "dispute_id"), 1)
+				p.actAndReport("chargeback_rejected")
+				p.advance(time.Hour)
+				p.expectUnpaid()
+				if !isClosed {
+					p.expectAccount("under_review", nil, "amount_mismatch")
+				}
+			})
+		}
+	}
+}
+
+func TestDisputeOfAShortPaymentIsBooked(t *testing.T) {
+	t.Parallel()
+	for result, check := range map[string]func(*purchase){
+		"dispute_lost": func(p *purchase) { p.expectAccount("unpaid", nil) },
+		"dispute_won":  func(p *purchase) { p.expectAccount("under_review", []int64{700}, "amount_mismatch") },
+	} {
+		t.Run(result, func(t *testing.T) {
+			t.Parallel()
+			p := newPurchase(t, stripeElement)
+			p.payShort()
+			p.actAndReport("dispute")
+			require.Equal(t, []any{700.0}, p.column("disputes", "amount"))
+			require.NotNil(t, p.column("disputes", "respond_by")[0])
+			p.expectAccount("under_review", nil, "amount_mismatch", "dispute")
+			p.expectActions("amount_mismatch await_dispute", "dispute contest_or_accept")
+			p.actAndReport(result)
+			check(p)
+			p.expectUnpaid()
+		})
+	}
+}
+
+func TestDisputeOpensACaseAfterTheHoldWasClosed(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement)
+	p.payShort()
+	p.resolveCase("amount_mismatch")
+	p.actAndReport("dispute")
+	p.expectAccount("under_review", nil, "dispute")
+}
+
+func TestShortPaymentIsReturnedInEachWay(t *testing.T) {
+	t.Parallel()
+	for name, giveBack := range map[string]func(*purchase){
+		"in the dashboard": func(p *purchase) {
+			p.refundInDashboard(200)
+			p.deliver(p.takeWebhooks())
+			p.expectAccount("under_review", []int64{500}, "amount_mismatch")
+			p.refundInDashboard(500)
+			p.deliver(p.takeWebhooks())
+			p.expectLedger("charge 700", "refund 200", "refund 500")
+		},
+		"by the case's button": func(p *purchase) {
+			p.refundExtra()
+			p.expectLedger("charge 700", "refund 700")
+		},
+		"by a transfer": func(p *purchase) {
+			require.Equal(p.t, "recorded", p.recordRepayment("transfer-1", 700).Outcome)
+			p.expectLedger("charge 700")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			began := time.Now()
+			p := newPurchase(t, stripeElement, withAutoRefund)
+			p.payShort()
+			p.advance(time.Hour)
+			p.expectLedger("charge 700")
+			require.Regexp(t, `Refund \D*7\.00`, p.expectActions("amount_mismatch refund_extra"))
+			giveBack(p)
+			p.expectAccount("unpaid", nil)
+			p.importStatements(began)
+			p.expectAccount("unpaid", nil)
+			p.expectUnpaid()
+
+			summary := timeline.Summarize(i18n.Locale{}, p.readOrder()).Text
+			require.Regexp(t, `7\.00.*has gone back to the buyer`, summary)
+			require.NotContains(t, summary, "did not go through")
+			require.Contains(t, p.search(p.tradeNo()), "charge order1 stripe")
+		})
+	}
+}
+
+func TestOrderWithAShortPaymentIsPaidOnANewPage(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement, withAutoRefund)
+	used := p.payShort()
+	p.expect(p.reread(used), http.StatusOK, "status", "failed", "next_action", nil)
+	fresh := p.expect(p.tap("again"), http.StatusCreated, "status", "pending")
+	require.NotEqual(t, used.field(t, "next_action"), fresh.field(t, "next_action"))
+	p.actAndReport("pay")
+	p.advance(time.Hour)
+	p.expectAccount("paid", []int64{700}, "amount_mismatch")
+	p.expectLedger("charge 700", "charge 1000")
+	require.Equal(t, []any{1000.0}, p.column("orders", "amount", "status=paid"))
+}
+
+func TestOrderWithAHeldPaymentCanBeCancelled(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, stripeElement, withAutoRefund)
+	p.payShort()
+	p.cancel()
+	p.advance(time.Hour)
+	p.expectOrder("status", "closed")
+	p.expectAccount("under_review", []int64{700}, "amount_mismatch")
+	p.expectLedger("charge 700")
+	p.refundExtra()
+	p.expectAccount("refunded", nil)
+}
+
+// No provider's simulator pays in another currency, so the test gives payonce the webhook.
+func TestPaymentInAnotherCurrencyIsNeverAddedToTheOrders(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR)
+	charge := p.start()
+	report := psp.Notification{
+		Event: psp.EventPaid, Key: "paid", Number: "order1", TradeNo: "T1",
+		Mark: psp.ParseMark(fmt.Sprint(charge.field(t, "charge_id"))), Money: money.Money{Amount: 5000, Currency: "JPY"},
+	}
+	p.told("alipay", report)
+	p.expectAccount("under_review", []int64{5000}, "amount_mismatch")
+	require.Equal(t, "JPY", p.listDebts()[0].Currency)
+
+	p.expect(p.chargeBy("card", stripeVisa), http.StatusCreated, "status", "succeeded")
+	report.Event, report.Key, report.DisputeID = psp.EventDisputeLost, "lost", "D1"
+	report.Disputed = money.Money{Amount: 9000, Currency: "JPY"}
+	p.told("alipay", report)
+	p.expectOrder("deliverable", true)
+	require.EqualValues(t, 1000, p.readOrder().Refundable)
+}
+
+func TestRefundOfAnUnknownOrdersPaymentEndsItsCase(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR)
+	report := psp.Notification{Event: psp.EventPaid, Key: "paid", Number: "order1", TradeNo: "T1", Money: fen(1000)}
+	p.told("alipay", report)
+	p.expectCases("unknown_order")
+	require.Empty(t, p.listDebts(), "nothing proves that the payment is our buyer's")
+
+	report.Event, report.Key, report.RefundID = psp.EventRefundFull, "refunded", "R1"
+	report.Refunded, report.RefundedTotal = fen(1000), fen(1000)
+	p.told("alipay", report)
+	p.expectCases()
+	require.Equal(t, 2, p.sum("SELECT count(*) FROM payments.movements"))
+	require.Zero(t, p.sum("SELECT count(*) FROM payments.orders"), "no order is invented")
+}
+
+func TestImportTakesOverAHeldPayment(t *testing.T) {
+	t.Parallel()
+	m := newMover(t, "alipay")
+	number := m.sell("OLD0001", "cart=17")
+	report := psp.Notification{
+		Event: psp.EventPaid, Key: "paid", Number: number, Mark: psp.ParseMark("cart=17"),
+		TradeNo: m.simulator.Trades()[0].TradeNo, Money: fen(5000),
+	}
+	m.told("alipay", report)
+	m.giveBack(number, "OLDREFUND1", 1000)
+	report.Event, report.Key, report.RefundID = psp.EventRefundPartial, "refunded", "OLDREFUND1"
+	report.Refunded, report.RefundedTotal = fen(1000), fen(1000)
+	m.told("alipay", report)
+	require.Equal(t, "unknown_order", m.openCases())
+
+	got := m.bring("order1", number, `,"refunds":"OLDREFUND1"`)
+	require.Equal(t, []any{true, 1000.0}, []any{got.field(t, "deliverable"), got.field(t, "refunded")})
+	require.Equal(t, "charge 5000 refund 1000", m.list("SELECT kind || ' ' || amount FROM payments.movements"))
+	require.Empty(t, m.openCases())
+	require.Equal(t, "order_paid", m.chargeAgain("order1").field(t, "code"))
+}
+
+func TestImportedPaymentWithTheShopsOwnMetadataIsPaid(t *testing.T) {
+	t.Parallel()
+	forEachMover(t, func(t *testing.T, m mover) {
+		require.Equal(t, true, m.bring("order1", m.sell("OLD0001", "cart=17"), "").field(t, "deliverable"))
+		require.Equal(t, "order_paid", m.chargeAgain("order1").field(t, "code"))
+		require.Equal(t, []string{"charge 5000"}, m.ledgerLines())
+	})
+}
+
+func TestTypedTransactionIDInventsNoSecondPayment(t *testing.T) {
+	t.Parallel()
+	forEachMethod(t, []payMethod{stripeVisa, alipayCode}, func(t *testing.T, p *purchase) {
+		p.simulator.SetBuyer(pspsim.BuyerAtOnce)
+		p.fail("charge", "error_after", 1)
+		p.fail("query", "error_before", 50)
+		p.expect(p.tap("k1"), http.StatusGatewayTimeout)
+		ended, err := p.desk().Decide(t.Context(), operator.Decision{
+			Operation: guard.Operation{Scope: "merchant", Key: "k1", Action: "resolve", Actor: "Ann", Reason: "seen"},
+			Verdict:   operator.Moved, TradeNo: "mistyped0001",
+		})
+		require.NoError(t, err)
+		require.Equal(t, guard.Taken, ended.Outcome)
+		require.Contains(t, p.search("mistyped0001"), "charge order1 "+p.provider)
+
+		p.simulator.Disarm()
+		p.deliver(p.takeWebhooks())
+		p.expectAccount("paid", nil)
+		p.expect(p.refund("k2", "r1"), http.StatusCreated)
+		p.expectLedger("charge 1000", "refund 300")
+	})
+}
