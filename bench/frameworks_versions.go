@@ -14,9 +14,9 @@ import (
 )
 
 // comparedVersion is the version of comparedRelease.
-const comparedVersion = "0.11.0"
+const comparedVersion = "0.12.0"
 
-var comparedRelease = upgrade.Releases[10]
+var comparedRelease = upgrade.Releases[11]
 
 // textbookAppTable is the table of bench/apps/python/textbook.py.
 const textbookAppTable = `CREATE TABLE textbook_keys (

@@ -66,18 +66,6 @@ func measureInstructions(ctx context.Context, s *suite.Suite) error {
 	return nil
 }
 
-// adoptNames lets today's Go code call the functions of comparedRelease. It changes only two names.
-const adoptNames = `
-ALTER TYPE payments.movement_result RENAME ATTRIBUTE charge TO payment;
-DO $do$
-DECLARE
-    v_source text := pg_get_functiondef('payments.apply_webhook'::regproc);
-BEGIN
-    DROP FUNCTION payments.apply_webhook;
-    EXECUTE regexp_replace(v_source, 'p_ttl(?! =>)', 'p_event_ttl', 'g');
-END;
-$do$`
-
 // startCounter starts PostgreSQL under Valgrind, with a database of today's code and one of comparedRelease.
 func startCounter(ctx context.Context, s *suite.Suite) (c *benchdb.Counter, current, release *benchdb.DB, err error) {
 	const currentName, releaseName = "bench_instructions", "bench_instructions_release"
@@ -86,11 +74,10 @@ func startCounter(ctx context.Context, s *suite.Suite) (c *benchdb.Counter, curr
 		if err != nil {
 			return err
 		}
-		released, err := installRelease(ctx, server, releaseName)
-		if err != nil {
+		if _, err := installRelease(ctx, server, releaseName); err != nil {
 			return err
 		}
-		return errors.Join(released.db.Exec(ctx, adoptNames), db.Exec(ctx, appTables))
+		return db.Exec(ctx, appTables)
 	})
 	if err != nil {
 		return nil, nil, nil, err

@@ -5,9 +5,6 @@ import (
 	"fmt"
 )
 
-// firstWithLanes is the schema version that added the columns lane and uneventful to payments.orders.
-const firstWithLanes = 36
-
 const (
 	// lastExpiry is the latest expiry that create_order stores.
 	lastExpiry = `timestamptz '9999-12-31 00:00+00'`

@@ -52,23 +52,24 @@ func TestUpgradeFillsEveryOrder(t *testing.T) {
 	}
 }
 
-func restoreLastRelease(t *testing.T, changes string) *pgtest.DB {
+// restoreBeforeFill returns the dump of 0.11.0, the last release whose orders may be unfilled.
+func restoreBeforeFill(t *testing.T, changes string) *pgtest.DB {
 	db := pgtest.Empty(t)
-	require.NoError(t, upgrade.Releases[len(upgrade.Releases)-1].Restore(t.Context(), db.Conn(t)))
+	require.NoError(t, upgrade.Releases[10].Restore(t.Context(), db.Conn(t)))
 	pgtest.RunScript(t, db.Conn(t), changes)
 	return db
 }
 
 func TestUpgradeListsTheProcessingOrdersOfADetachedCopy(t *testing.T) {
 	t.Parallel()
-	conn := restoreLastRelease(t, "SELECT payments.detach_copy()").Conn(t)
+	conn := restoreBeforeFill(t, "SELECT payments.detach_copy()").Conn(t)
 	require.NoError(t, migrations.Apply(t.Context(), conn))
 	requireTrueLists(t, conn)
 }
 
 func TestUpgradeLimitsStoredExpiries(t *testing.T) {
 	t.Parallel()
-	conn := restoreLastRelease(t, fmt.Sprintf(`
+	conn := restoreBeforeFill(t, fmt.Sprintf(`
 		UPDATE payments.orders SET expires_at = %[1]s WHERE order_id IN ('new', 'waiting');
 		UPDATE payments.orders SET due_at = %[1]s WHERE order_id = 'new';
 		UPDATE payments.movements SET payable_until = %[1]s WHERE order_id = 'waiting'`, "'9999-12-31 23:59:59+00'")).Conn(t)
@@ -80,10 +81,13 @@ func TestUpgradeLimitsStoredExpiries(t *testing.T) {
 		UNION SELECT payable_until::text FROM payments.movements WHERE order_id = 'waiting' AND held IS NULL`))
 }
 
-// The previous release serves during the fill, so its lists must be whole at every moment.
-func TestOrdersAreFilledBeforeTheirFunctionsChange(t *testing.T) {
+// A batch that waited for a lock could deadlock with an operator's command.
+func TestTheFillMakesWayForALockedOrder(t *testing.T) {
 	t.Parallel()
-	db := restoreLastRelease(t, "UPDATE payments.orders SET lane = DEFAULT, uneventful = DEFAULT")
+	db := restoreBeforeFill(t, "SELECT")
+	require.NoError(t, migrations.Apply(t.Context(), db.Conn(t)))
+	pgtest.RunScript(t, db.Conn(t), `UPDATE payments.orders SET lane = '?', uneventful = NULL;
+		UPDATE `+migrations.VersionTable+` SET is_filled = false`)
 	conn, refunder, migrator := db.Conn(t), db.Conn(t), db.Conn(t)
 	pgtest.RunScript(t, refunder, `BEGIN;
 		SELECT payments.operator_record_repayment('shop', 'saved', 't', 1, 'ann', 'asked')`)
@@ -94,8 +98,7 @@ func TestOrdersAreFilledBeforeTheirFunctionsChange(t *testing.T) {
 		var query string
 		return conn.QueryRow(t.Context(), lastQuery, migrator.PgConn().PID()).Scan(&query) == nil && query == "rollback"
 	}, time.Minute, 10*time.Millisecond, "a batch makes way for the locked order")
-	require.Less(t, version(t, conn), migrations.Newest)
-	requireTrueLists(t, conn)
+	require.Empty(t, migrated)
 	pgtest.RunScript(t, refunder, "COMMIT")
 	require.NoError(t, <-migrated)
 	requireTrueLists(t, db.Conn(t))

@@ -19,7 +19,7 @@ type Installed struct {
 }
 
 // revision counts the releases of the payment functions. Raise it once for each release.
-const revision = 3
+const revision = 4
 
 // Own is what this program installs.
 var Own = Installed{Schema: Newest, Revision: revision}

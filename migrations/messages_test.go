@@ -10,7 +10,7 @@ import (
 
 func TestUpgradeErasesMessagesOfErasedOrdersAndSecretsOfPaidOnes(t *testing.T) {
 	t.Parallel()
-	conn := restoreLastRelease(t, `
+	conn := restoreBeforeFill(t, `
 		DO $do$
 		DECLARE
 		    v_id text;

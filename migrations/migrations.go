@@ -220,12 +220,6 @@ func (m Migrator) apply(ctx context.Context, tables, functions fs.FS, revision i
 	if err := tern.LoadMigrations(tables); err != nil {
 		return before, fmt.Errorf("load migrations: %w", err)
 	}
-	// The previous release goes on serving, and the new functions would not list its orders that have no lane.
-	if before.Schema == firstWithLanes {
-		if err := m.fillOrders(ctx); err != nil {
-			return before, err
-		}
-	}
 	tries := 0
 	err = insist(ctx, func() error {
 		if tries++; tries == 2 {

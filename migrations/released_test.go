@@ -52,6 +52,13 @@ func TestReleasedMigrationsAreFrozen(t *testing.T) {
 		"034_held_orders.sql":                  "8a185e687fd00b7e",
 		"035_undelivered_events.sql":           "504bf2d139c48172",
 		"036_order_lanes.sql":                  "9fd59d9b5829b45a",
+		"037_revision.sql":                     "b2cfcdff3990cc7c",
+		"038_unused_objects.sql":               "0de5fa927a3a8646",
+		"039_order_states.sql":                 "4d2047c124c61367",
+		"040_accounts.sql":                     "b424ac1345fc110c",
+		"041_provider_reports.sql":             "34b04331c5bb57f5",
+		"042_imports.sql":                      "7abf60549d574dcd",
+		"043_guard_downstream_keys.sql":        "42aaaa69af0dd880",
 	}
 	require.Len(t, frozen, upgrade.Releases[len(upgrade.Releases)-1].Schema)
 	for name, sum := range frozen {

@@ -3,7 +3,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.payonce</groupId>
   <artifactId>payonce-parent</artifactId>
-  <version>0.12.0</version>
+  <version>0.13.0</version>
   <packaging>pom</packaging>
   <url>https://github.com/payonce/payonce</url>
   <licenses>

@@ -37,7 +37,8 @@ func migrateAndList(t *testing.T, db *pgtest.DB) (listed []string) {
 	return listed
 }
 
-func TestAccountsChangeNoDeliveryAndSendNothing(t *testing.T) {
+// Compared with the last release's upgrade, this one changes only the delivery of the orders that it lists.
+func TestUpgradeChangesNoDeliveryAndSendsNothing(t *testing.T) {
 	forEachRelease(t, Releases, func(t *testing.T, release Release) {
 		before, after := pgtest.Empty(t), pgtest.Empty(t)
 		require.NoError(t, release.Restore(t.Context(), before.Conn(t)))
@@ -45,17 +46,13 @@ func TestAccountsChangeNoDeliveryAndSendNothing(t *testing.T) {
 		runCommand(t, before, releasedProgram(t, lastRelease), "migrate")
 		listed := migrateAndList(t, after)
 		want, got := before.Conn(t), after.Conn(t)
-		require.Equal(t, queryStrings(t, want, listDeliverable), queryStrings(t, got, listDeliverable))
-		for _, order := range listed {
-			require.NotContains(t, queryStrings(t, got, listDeliverable), order)
-		}
-		// The last release announced the cases of the orders that an older one had left held.
+		isListed := func(order string) bool { return slices.Contains(listed, order) }
+		require.Equal(t,
+			slices.DeleteFunc(queryStrings(t, want, listDeliverable), isListed), queryStrings(t, got, listDeliverable))
 		const events = "SELECT (order_id, kind, reference)::text FROM payments.outbox"
-		require.ElementsMatch(t, queryStrings(t, got, events), queryStrings(t, want,
-			events+fmt.Sprintf(" WHERE NOT (%t AND starts_with(reference, 'order_held:'))", release.Schema < 36)))
-		const due = "SELECT (order_id, tries, due_at)::text FROM payments.%s WHERE due_at IS NOT NULL"
-		require.Subset(t, queryStrings(t, want, fmt.Sprintf(due, "refusals")),
-			queryStrings(t, got, fmt.Sprintf(due, "returns")))
+		require.ElementsMatch(t, queryStrings(t, want, events), queryStrings(t, got, events))
+		const due = "SELECT (order_id, tries, due_at)::text FROM payments.returns WHERE due_at IS NOT NULL"
+		require.Subset(t, queryStrings(t, want, due), queryStrings(t, got, due))
 
 		const rows = `SELECT r::text FROM payments.returns AS r UNION ALL SELECT c::text FROM payments.cases AS c
 			UNION ALL SELECT e::text FROM payments.outbox AS e`
@@ -65,11 +62,17 @@ func TestAccountsChangeNoDeliveryAndSendNothing(t *testing.T) {
 	})
 }
 
-// restoreHistories returns the last release's dump, with an order for each history. The orders are named h0, h1 and so
-// on. testdata/act.sql has the steps.
+// findLastReleaseWithoutAccounts returns 0.11.0, which kept its debts in cases. Its dump contains its functions, so
+// tests can add rows to it without its program.
+func findLastReleaseWithoutAccounts() Release {
+	return Releases[slices.IndexFunc(Releases, func(r Release) bool { return r.Schema == 36 && r.Revision == 2 })]
+}
+
+// restoreHistories returns the dump of 0.11.0, with an order for each history. The orders are named h0, h1 and so on.
+// testdata/act.sql has the steps.
 func restoreHistories(t *testing.T, histories []string) *pgtest.DB {
 	db := pgtest.Empty(t)
-	require.NoError(t, lastRelease.Restore(t.Context(), db.Conn(t)))
+	require.NoError(t, findLastReleaseWithoutAccounts().Restore(t.Context(), db.Conn(t)))
 	addHistories(t, db.Conn(t), histories)
 	return db
 }
@@ -84,7 +87,7 @@ func addHistories(t *testing.T, conn *pgx.Conn, histories []string) {
 	}
 }
 
-// storedAccounts maps a history of the last release to its order after the upgrade. That is why the order is not
+// storedAccounts maps a history of 0.11.0 to its order after the upgrade. That is why the order is not
 // deliverable, what is owed, what a new refund of each payment may take, and what each retry would get.
 var storedAccounts = map[string]string{
 	"rejected":                   "deliverable, owes 0, refundable 1000, claimed",

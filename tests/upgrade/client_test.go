@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -81,7 +82,18 @@ func queryStrings(t *testing.T, conn *pgx.Conn, sql string) []string {
 	return found
 }
 
-var simulatorKeys = pspsim.SharedKeys
+// stripeKey never changes, because the dumps since 0.12.0 identify their Stripe account by its hash.
+var stripeKey = "sk_test_" + strings.Repeat("0", 32)
+
+func simulatorKeys() (*pspsim.Keys, error) {
+	shared, err := pspsim.SharedKeys()
+	if err != nil {
+		return nil, err
+	}
+	keys := *shared
+	keys.StripeSecretKey = stripeKey
+	return &keys, nil
+}
 
 var worth = regexp.MustCompile(`(?m)^.*("level":"(ERROR|WARN)"|panic).*$`)
 

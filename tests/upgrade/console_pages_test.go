@@ -14,7 +14,6 @@ import (
 	"github.com/payonce/payonce/internal/database/localpg/freeport"
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
-	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
 // consoleAddresses are what people bookmark, and what support tools link. After the space is a text of the dump that
@@ -49,13 +48,18 @@ var consoleAddresses = []string{
 func (f facts) consolePages(t *testing.T, program string, db *pgtest.DB) {
 	t.Helper()
 	nowhere := "http://" + freeport.Closed()
+	keys, err := simulatorKeys()
+	require.NoError(t, err)
+	simulator, err := demoenv.NewSimulator(t.Context(), keys, nowhere)
+	require.NoError(t, err)
+	t.Cleanup(simulator.Close)
 	server := startServer(t, demoenv.ServerOptions{
 		Binary: program, Dir: folder(t), Name: "pages",
 		Args: []string{
 			"serve", "--console-user-header", "X-User", "--console-trusted-proxies", "127.0.0.1",
 			"--console-operators", "ann", "--console-database-url", db.URL,
 		},
-		Environment: append(servertest.StartSimulator(t, nowhere).Environment(nowhere), "PAYONCE_DATABASE_URL="+db.AppURL),
+		Environment: append(simulator.Environment(nowhere), "PAYONCE_DATABASE_URL="+db.AppURL),
 	})
 	defer server.Kill()
 	ids := queryStrings(t, db.Conn(t), `SELECT unnest(ARRAY[

@@ -147,12 +147,37 @@ var columnsSinceRevision2 = map[string]string{
 	"payments.cases WHERE kind = 'refund_stuck' AND order_id = 'long-pending'": "case_id, detail",
 }
 
+// columnsSince43 is like columnsSince18, for dumps of schema 43 or later.
+var columnsSince43 = map[string]string{
+	"guard.operator_log WHERE downstream_key IS NOT NULL":                     "key, downstream_key",
+	"payments.movements WHERE destination = 'merchant'":                       "movement_id, destination",
+	"payments.movements WHERE destination = 'waiting'":                        "movement_id, destination",
+	"payments.movements WHERE promised > 0":                                   "movement_id, promised",
+	"payments.movements WHERE origin = 'imported_paid'":                       "movement_id, status, paid_at",
+	"payments.movements WHERE origin = 'imported_unpaid'":                     "movement_id, status",
+	"payments.cases WHERE order_id = 'written-off' AND written_off = 300":     "case_id, written_off",
+	"payments.returns WHERE order_id = 'written-off-reopened' AND owed = 300": "charge_id, promised, owed",
+	"payments.returns WHERE order_id = 'unconfirmed'":                         "charge_id, hold",
+	"payments.returns WHERE order_id = 'held-delivered'":                      "charge_id, promised, hold, released",
+	"payments.returns WHERE refusal = 'automatic'":                            "charge_id, refusal, tries",
+}
+
+// casesSince43 are the cases of money that has no movement in 0.12.0, and a write-off that a refund followed.
+var casesSince43 = []string{
+	"less-stripe amount_mismatch", "less-stripe-resolved amount_mismatch resolved",
+	"less-alipay amount_mismatch", "less-alipay-resolved amount_mismatch resolved", "short-transfer amount_mismatch",
+	"halfpaid amount_mismatch", "halfpaidresolved amount_mismatch resolved",
+	"no-such-order unknown_order", "paid-earlier earlier_payment", "unsent unknown_payment",
+	"statement-refund unknown_refund", "statement-refund-resolved unknown_refund resolved",
+	"differsdisputed disputed", "chargebackresolved disputed resolved", "written-off-refunded refund_failed resolved",
+}
+
 // listKeptColumns returns the entries of the columnsSince maps that apply to a release.
 func listKeptColumns(release Release) map[string]string {
 	kept := map[string]string{}
 	since := map[int]map[string]string{
 		18: columnsSince18, 26: columnsSince26, 27: columnsSince27, 29: columnsSince29, 32: columnsSince32,
-		36: columnsSince36,
+		36: columnsSince36, 43: columnsSince43,
 	}
 	for schema, columns := range since {
 		if release.Schema >= schema {
@@ -193,7 +218,12 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 			UNION SELECT 'case ' || kind FROM payments.cases`
 		want = append(want, "charge failed closed", "stripe dispute pending", "stripe dispute succeeded", "stripe dispute failed")
 		// Releases up to schema 26 lack the kind bank_inquiry, so columnsSince27 expects it instead.
-		want = append(want, queryStrings(t, conn, "SELECT 'case ' || k FROM unnest(payments.case_kinds()) AS k WHERE k NOT IN ('refund_failed', 'bank_inquiry')")...)
+		kinds := "payments.case_kinds()"
+		if release.Schema >= 43 {
+			kinds = "payments.list_case_kinds(NULL)"
+		}
+		want = append(want, queryStrings(t, conn,
+			"SELECT 'case ' || k FROM unnest("+kinds+") AS k WHERE k NOT IN ('refund_failed', 'bank_inquiry')")...)
 		for provider := range currencies {
 			for _, state := range []string{
 				"charge processing", "charge pending", "charge in_doubt", "refund processing", "refund in_doubt", "refund failed", "statement",
@@ -213,9 +243,17 @@ func requireEveryState(t *testing.T, release Release, conn *pgx.Conn) {
 		more += ` UNION SELECT origin::text FROM payments.movements UNION SELECT request_state::text FROM payments.movements`
 		want = append(want, "client", "automatic", "external", "adopted", "unsent", "in_flight", "settled")
 	}
+	if release.Schema >= 43 {
+		more += ` UNION SELECT concat_ws(' ', order_id, kind, CASE WHEN resolved_at IS NOT NULL THEN 'resolved' END)
+			FROM payments.cases`
+		want = append(want, casesSince43...)
+	}
 	for rows := range listKeptColumns(release) {
 		more += " UNION SELECT $rows$" + rows + "$rows$ FROM " + rows
 		want = append(want, rows)
+	}
+	if release.Schema >= 43 {
+		more = strings.ReplaceAll(more, "FROM payments.refusals", "FROM payments.returns")
 	}
 	found := queryStrings(t, conn, statesSQL+more)
 	require.Empty(t, slices.DeleteFunc(want, func(state string) bool { return slices.Contains(found, state) }), "missing in the dump")

@@ -72,6 +72,9 @@ func TestStoredOrdersKeepTheirUndeliverableReason(t *testing.T) {
 		requireReasons := func(when string) {
 			conn := db.Conn(t)
 			for order, want := range storedReasons {
+				if order == "unconfirmed" && release.Schema >= 43 { // Resolving the case now keeps the hold's cause.
+					want = "refunded_at_provider"
+				}
 				got := queryStrings(t, conn,
 					"SELECT coalesce(undeliverable_reason, '') FROM payments.get_order('shop', '"+order+"')")
 				require.Equal(t, []string{want}, got, "%s %s", order, when)

@@ -14,7 +14,7 @@ import (
 	"github.com/payonce/payonce/migrations"
 )
 
-// addOrdersSQL runs on the last release's tables. Of a hundred orders, five are refunded, one has a rejected refund,
+// addOrdersSQL runs on the tables of 0.11.0. Of a hundred orders, five are refunded, one has a rejected refund,
 // and one has a failed refund with an open case.
 const addOrdersSQL = `
 SET session_replication_role = replica;
@@ -40,7 +40,7 @@ ANALYZE payments.orders, payments.movements, payments.cases, payments.outbox`
 
 func restoreLargeShop(t *testing.T, orders int) *pgtest.DB {
 	db := pgtest.Empty(t)
-	require.NoError(t, lastRelease.Restore(t.Context(), db.Conn(t)))
+	require.NoError(t, findLastReleaseWithoutAccounts().Restore(t.Context(), db.Conn(t)))
 	pgtest.RunScript(t, db.Conn(t), fmt.Sprintf(addOrdersSQL, orders))
 	return db
 }
@@ -54,7 +54,7 @@ func TestMigrationsReadNoOrderThatWasOnlyPaid(t *testing.T) {
 	require.NoError(t, err)
 	began := time.Now()
 	pgtest.RunScript(t, conn, "BEGIN")
-	for _, file := range files[lastRelease.Schema:] {
+	for _, file := range files[findLastReleaseWithoutAccounts().Schema:] {
 		script, err := fs.ReadFile(migrations.Files, file)
 		require.NoError(t, err)
 		pgtest.RunScript(t, conn, string(script))

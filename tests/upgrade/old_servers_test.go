@@ -13,8 +13,8 @@ import (
 	"github.com/payonce/payonce/internal/testkit/servertest"
 )
 
-// The last release's servers must stop before this upgrade. Here they are left running.
-func TestTheLastReleasesServersWriteNothing(t *testing.T) {
+// The last release's servers are left running during the upgrade. They go on serving, or else they write nothing.
+func TestUpgradeUnderTheLastReleasesServers(t *testing.T) {
 	t.Parallel()
 	upgradeUnderOldServers(t, createOwnedDatabase(t))
 }
@@ -27,14 +27,23 @@ func upgradeUnderOldServers(t *testing.T, db *pgtest.DB, firstFlags ...string) {
 	released := releasedProgram(t, lastRelease)
 	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
 	d := startDeployment(t, db, released, servertest.Build(t), "")
+	if serversStopFirst {
+		d.requireOldServersWriteNothing()
+		return
+	}
+	d.upgrade()
+	startProxy(t, db, released, d.servers[1])
+	d.upgradeAgain()
+}
+
+// requireOldServersWriteNothing upgrades the database. Each request that would write must get a retryable error.
+func (d *deployment) requireOldServersWriteNothing() {
+	t, db, released := d.t, d.db, d.released
 	d.handOver(true)
 	d.stop()
 	sales := d.requireSales()
 	s := &scenario{t: t, release: lastRelease, server: d.servers[0], simulator: d.simulator.URL()}
 	retry := s.leaveFailedRefund("alipay")
-	// The upgrade must fill such orders, or the lists at the end would lack them.
-	pgtest.RunScript(t, db.Conn(t),
-		"UPDATE payments.orders SET lane = '?', uneventful = NULL WHERE order_id LIKE 'round0%'")
 	s.pay("paid", "stripe")
 	s.holdBuyer("waiting")
 	s.send(chargeCall("waiting", "wechat"), http.StatusCreated)

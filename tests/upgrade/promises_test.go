@@ -247,7 +247,8 @@ func (f facts) objects(t *testing.T, program, url string) {
 		"keys list --state released", "keys find released",
 		"orders show held", "orders show held-delivered", "orders list --state owed",
 		"orders show refused-for-good",
-		"statement show 2027-01-05", "orders show long-pending",
+		"statement show 2027-01-09", "orders show long-pending",
+		"orders show written-off", "orders show imported-paid", "orders show short-transfer",
 	} {
 		args := append(strings.Fields(command), "--json")
 		if args[0] == "statement" {

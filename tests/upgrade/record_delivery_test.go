@@ -28,7 +28,7 @@ func (r *recorder) makeRefusedOrders() {
 	r.refuse("refused-retrying")
 	r.awaitMovements("order_id = 'refused-retrying' AND kind = 'refund' AND status = 'failed'", 1)
 	// leaveDueRefusals ends this pause, once no server runs.
-	r.exec(`UPDATE payments.refusals SET due_at = now() + interval '1 day' WHERE order_id = 'refused-retrying'`)
+	r.exec(`UPDATE payments.returns SET due_at = now() + interval '1 day' WHERE order_id = 'refused-retrying'`)
 }
 
 // makeUndeliverableOrders adds the reasons not to deliver that other steps do not produce, and their near misses.
@@ -68,22 +68,15 @@ func (r *recorder) makeUndeliverableOrders() {
 
 // makeHeldOrders leaves a held order, and one for each decision that staff can make about such an order.
 func (r *recorder) makeHeldOrders() {
-	act := func(args ...string) {
-		runCommand(r.t, r.db, r.program, append(args, "--reason", "a mistake", "--actor", "ann", "--yes")...)
-	}
-	resolve := func(order string) {
-		open := "SELECT case_id::text FROM payments.cases WHERE resolved_at IS NULL AND order_id = '" + order + "'"
-		act("cases", "resolve", queryStrings(r.t, r.conn, open)[0])
-	}
 	for _, order := range []string{"held", "held-delivered", "held-kept", "held-refused"} {
 		r.pay(order, "stripe")
-		act("orders", "record-repayment", order, "10.00", "--reference", "t1")
-		act("orders", "reverse-repayment", order, "--reference", "t1")
-		resolve(order)
+		dispute := fmt.Sprintf(`"number": null, "dispute_id": "du-%s", "dispute_amount": 950`, order)
+		r.applyWebhook("stripe", "dispute_lost", order, dispute, false)
+		r.awaitCase(order, "order_held")
 	}
-	act("orders", "deliver", "held-delivered")
-	resolve("held-kept")
-	act("orders", "refuse", "held-refused")
+	r.actAsStaff("orders", "deliver", "held-delivered")
+	r.actAsStaff("cases", "resolve", r.awaitCase("held-kept", "order_held"))
+	r.actAsStaff("orders", "refuse", "held-refused")
 }
 
 // makeOversoldOrder reports a payment that preceded its order's cancellation, after another buyer got the stock.
@@ -115,14 +108,15 @@ func (r *recorder) makeOwedBuyers() {
 	cancel := call{Method: http.MethodPost, Path: "/v1/orders/late-refunded/cancel", Key: "cancel-late-refunded"}
 	r.poll(cancel, http.StatusOK, `"closed"`)
 	r.exec(`SELECT payments.record_evidence(merchant, order_id, movement_id, jsonb_build_object(
-		'result', 'succeeded', 'trade_no', 't-late-refunded', 'mark', movement_id, 'paid_at', now(), 'refunded', true))
+		'result', 'succeeded', 'trade_no', 't-late-refunded', 'mark', movement_id, 'paid_at', now(), 'refunded', true,
+		'amount', amount, 'currency', currency))
 		FROM payments.movements WHERE order_id = 'late-refunded'`)
 }
 
 // leaveDueRefusals leaves one refusal before its first try, and one before its second. Stop the server first.
 func (r *recorder) leaveDueRefusals() {
 	r.exec(`SELECT payments.refuse_order('shop', 'refused-waiting');
-		UPDATE payments.refusals SET due_at = now() WHERE order_id = 'refused-retrying'`)
+		UPDATE payments.returns SET due_at = now() WHERE order_id = 'refused-retrying'`)
 }
 
 // leaveLongPendingRefund reports a refund as still pending after a week, which opens a case. Stop the server first.

@@ -30,7 +30,8 @@ func (r *recorder) makeDroppedDoubts() {
 	for _, key := range []string{"overwritten", "purged"} {
 		r.openKey(key, "p_ttl_seconds => 0.001")
 	}
-	r.exec(`SELECT guard.claim('app', 'overwritten', 'POST /other', sha256(''), p_ttl => '3400 days')`)
+	r.exec(`SELECT guard.claim('app', 'overwritten', 'POST /other', sha256(''), p_ttl => '3400 days',
+		p_recovers => true)`)
 	r.exec(`CALL guard.purge(p_in_doubt_grace => '0')`)
 }
 

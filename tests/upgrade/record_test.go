@@ -44,7 +44,10 @@ func TestRecordData(t *testing.T) {
 	r := &recorder{scenario: scenario{t: t, release: release}, program: releasedProgram(t, release), db: pgtest.Empty(t)}
 	r.conn = r.db.Conn(t)
 	// Only an upgrade from 0.8.0 gives guard.upgrades a row, which decides the meaning of these keys.
-	runCommand(t, r.db, releasedProgram(t, findLastReleaseWithoutHolds()), "migrate")
+	oldGuard, err := exec.CommandContext(t.Context(),
+		"git", "show", findLastReleaseWithoutHolds().Commit+":clients/guard.sql").Output()
+	require.NoError(t, err)
+	r.exec(string(oldGuard))
 	r.makeRepeatedKeys("8,8", "7,7")
 	runCommand(t, r.db, r.program, "migrate")
 	r.exec(`SELECT payments.create_api_key(sha256('` + apiKey + `'), 'shop', 'in use');
@@ -65,6 +68,12 @@ func TestRecordData(t *testing.T) {
 	r.makeRefusedOrders()
 	r.makeDeclinedRuns()
 	r.makeRejectedMerchant()
+	r.makeWrongAmounts()
+	r.makeHalfPaidOrders()
+	r.makeStrayPayments()
+	r.makeWriteOffs()
+	r.makeRedirectedRefund()
+	r.plantStatementMoney()
 	r.makeStatements()
 	r.signOffMonth()
 	r.makeCases()
@@ -72,10 +81,13 @@ func TestRecordData(t *testing.T) {
 	r.makeHeldOrders()
 	r.makeOversoldOrder()
 	r.makeOwedBuyers()
+	r.importCharges()
 	r.makeSlowPayments()
 	r.crashWithWorkInFlight(server)
+	r.leaveStatementMoney()
 	for _, key := range []string{"charge-given-up", "refund-given-up-1"} {
-		runCommand(t, r.db, r.program, "keys", "release", "shop", key, "--actor", "ann", "--reason", "the buyer gave up", "--yes")
+		runCommand(t, r.db, r.program, "keys", "release", "shop", key, "--actor", "ann", "--reason", "the buyer gave up",
+			"--yes", "--recent")
 	}
 	runCommand(t, r.db, r.program, "recover", "--since", "1h")
 	runCommand(t, r.db, r.program, "recover", "--end", "--force", "--yes")
@@ -140,10 +152,12 @@ func (r *recorder) start() *demoenv.Server {
 	address, err := freeport.Address(t.Context())
 	require.NoError(t, err)
 	r.simulator, r.server = "http://"+simulatorAddress, "http://"+address
+	require.NoError(t, os.Mkdir(filepath.Join(dir, "keys"), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "keys", "stripe-secret-key.txt"), []byte(stripeKey), 0o600))
 	keys, err := pspsim.LoadOrCreateKeys(filepath.Join(dir, "keys"))
 	require.NoError(t, err)
 	r.keys = keys
-	environment := []string{"PAYONCE_DATABASE_URL=" + r.db.AppURL}
+	environment := []string{"PAYONCE_DATABASE_URL=" + r.db.AppURL, "PAYONCE_NUMBER_PREFIX=none"}
 	for name, value := range keys.Environment(r.simulator, r.server) {
 		environment = append(environment, name+"="+value)
 		t.Setenv(name, value) // for `payonce statement`
@@ -356,12 +370,17 @@ func (r *recorder) makeStatements() {
 		require.NoError(r.t, err)
 		file := filepath.Join(r.t.TempDir(), "settlement.csv")
 		require.NoError(r.t, os.WriteFile(file, []byte(got.Body), 0o600))
-		for _, args := range [][]string{{"statement"}, {"statement", "import", file}} {
-			command := exec.CommandContext(r.t.Context(), r.program, append(args, "--day", day, "--fees", "wechat=0.6%", "--database-url", r.db.URL)...)
-			output, _ := command.CombinedOutput()
-			require.Contains(r.t, []int{0, 2}, command.ProcessState.ExitCode(), "%s", output) // 2: discrepancies
-		}
+		r.runStatement(day, "statement")
+		r.runStatement(day, "statement", "import", file)
 	}
+}
+
+// runStatement runs a command that imports a day's statements.
+func (r *recorder) runStatement(day string, args ...string) {
+	args = append(args, "--day", day, "--fees", "wechat=0.6%", "--database-url", r.db.URL)
+	command := exec.CommandContext(r.t.Context(), r.program, args...)
+	output, _ := command.CombinedOutput()
+	require.Contains(r.t, []int{0, 2}, command.ProcessState.ExitCode(), "%s", output) // 2: discrepancies
 }
 
 // signOffMonth imports the statements of October 2025, and signs that month off as reconciled. They include a refund

@@ -37,6 +37,7 @@ var Releases = []Release{
 	{Commit: "242350813508cf39ba65300baeff8d3d0331fde1", Schema: 36},
 	{Commit: "7fd44f9ee7a9acab84a90947930065aad58caf77", Schema: 36, Revision: 1},
 	{Commit: "dc7b307c0fe7443225291c14fcf6283cdb652ac6", Schema: 36, Revision: 2},
+	{Commit: "b7cd4617208817b6b69d2a952948f4dc26401a88", Schema: 43, Revision: 3},
 }
 
 //go:embed testdata/*.gz

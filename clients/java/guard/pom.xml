@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.github.payonce</groupId>
     <artifactId>payonce-parent</artifactId>
-    <version>0.12.0</version>
+    <version>0.13.0</version>
   </parent>
   <artifactId>payonce-guard</artifactId>
   <description>Runs a servlet once per idempotency key, with the keys in PostgreSQL.</description>

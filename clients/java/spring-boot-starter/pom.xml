@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.github.payonce</groupId>
     <artifactId>payonce-parent</artifactId>
-    <version>0.12.0</version>
+    <version>0.13.0</version>
   </parent>
   <artifactId>payonce-spring-boot-starter</artifactId>
   <description>The Idempotent annotation for Spring Boot 3 and 4.</description>

@@ -4,7 +4,7 @@
   <parent>
     <groupId>io.github.payonce</groupId>
     <artifactId>payonce-parent</artifactId>
-    <version>0.12.0</version>
+    <version>0.13.0</version>
   </parent>
   <artifactId>payonce-tests</artifactId>
   <description>Tests both jars on a newer Spring Boot than the one that they are compiled against.</description>

@@ -16,7 +16,7 @@ import (
 var lastRelease = struct {
 	schemaVersion, guardVersion int
 	checksum                    string
-}{36, 18, "9dc6ad629b2b944f"}
+}{43, 19, "d775e44b87e76bdd"}
 
 // If the guard's SQL has changed since the last release, sql.GuardVersion must be raised. Otherwise the old and the
 // new SQL would have the same version, and a client package of that release could install the old SQL over the new.

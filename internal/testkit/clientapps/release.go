@@ -4,7 +4,7 @@ import "context"
 
 // PreviousRelease is the commit of the last release. Tests run its packages and apps beside the current ones, on the
 // same idempotency keys.
-const PreviousRelease = "dc7b307c"
+const PreviousRelease = "b7cd4617"
 
 // extractScript takes a release's Git commit as $0, extracts it into the cache, and prints the folder. It replaces the
 // release's dependency lists with the current ones, because only the current libraries are installed. It creates the

@@ -8,8 +8,6 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 BEGIN
-    -- Revision 3. The previous release reads this comment, and refuses to start without it. This release reads the
-    -- version table instead, so delete the comment when you raise the revision.
     RETURN (SELECT i.installation_id FROM payments.installation AS i WHERE i.only_row);
 END;
 $function$;

@@ -88,7 +88,6 @@ var families = [][]string{
 
 // notCompared are the public routines that describe or change the installation, and touch no key.
 var notCompared = []string{
-	"begin_request", "finish_request", "unclaim", "pin_claim", // Only the last release has these.
 	"version", "require_version", "sqlstates", "check_installation", "grant_access", "missing_indexes",
 	"distribute", "is_distributed", "purge_job", "schedule_purge", "unschedule_purge",
 }

@@ -5,7 +5,6 @@ package oracle
 import (
 	"flag"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -25,33 +24,7 @@ var (
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
 // intendedChanges are the only differences from the last release, by their reason.
-var intendedChanges = map[string]func(difference) bool{
-	"claim hands out a key in doubt only with p_recovers": func(d difference) bool {
-		return d.function == "claim" && d.oracle["result.0.recovered"] == "t" && d.subject["sqlstate"] == "IK022"
-	},
-	"once keeps a key for three years": func(d difference) bool {
-		return d.function == "once" && d.inputs["ttl"] == "" &&
-			!slices.ContainsFunc(d.fields, func(field string) bool { return !strings.HasSuffix(field, ".expires_at") })
-	},
-	"start refuses a placeholder for the body": func(d difference) bool {
-		body := d.inputs["body"]
-		return strings.HasPrefix(d.function, "start") && d.subject["sqlstate"] == "IK004" &&
-			(body == "Array" || strings.HasPrefix(body, "[object "))
-	},
-	"finish returns several cookies as a list": func(d difference) bool {
-		return d.function == "finish" && strings.Contains(d.subject["result.0.headers"], `"b=2"]`) &&
-			slices.Equal(d.fields, []string{"result.0.headers"})
-	},
-	"finish stores no Content-Length": func(d difference) bool {
-		field := d.fields[0]
-		return d.function == "finish" && len(d.fields) == 1 && strings.HasSuffix(field, ".response_headers") &&
-			d.subject[field] == strings.Replace(d.oracle[field], `, "Content-Length": "12"`, "", 1)
-	},
-	"finish stores 307 and 308": func(d difference) bool {
-		return d.function == "finish" && slices.Contains([]string{"307", "308"}, d.inputs["status"]) &&
-			slices.Contains([]string{"", null, "by_status"}, d.inputs["result"])
-	},
-}
+var intendedChanges = map[string]func(difference) bool{}
 
 func TestLastRelease(t *testing.T) {
 	t.Parallel()

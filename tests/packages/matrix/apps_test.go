@@ -18,9 +18,6 @@ import (
 
 const proxy = "proxy"
 
-// previousFormat is what the previous release's apps expect as their last build argument, and in FORMAT.
-const previousFormat = "11"
-
 // citusApp has every fault on Citus, so it starts first. It is the app that needs the least CPU.
 const citusApp = "go"
 
@@ -124,7 +121,7 @@ func (b *builder) build(t *testing.T, app string, r release) string {
 			b.programs[name] = buildPage(t, dir, app, r)
 		default:
 			script := "tests/packages/matrix/apps/" + app + "/build.sh"
-			_, err = process.Run(t.Context(), r.findSources(t), script, r.findPackages(t), dir, previousFormat)
+			_, err = process.Run(t.Context(), r.findSources(t), script, r.findPackages(t), dir)
 			require.NoError(t, err)
 			b.programs[name] = dir + "/run"
 		}

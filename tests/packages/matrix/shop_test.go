@@ -165,7 +165,7 @@ func (s *shop) startProcess(t *testing.T, command []string, p pool, databaseURL 
 	server := &process.Server{Command: command, Listen: address, LogFile: s.logFile, StartTimeout: 5 * time.Minute}
 	server.Env = append(os.Environ(), "PORT="+port, "PAYONCE_LISTEN="+address, "NO_PROXY=127.0.0.1",
 		"DATABASE_URL="+databaseURL, "PROVIDER="+s.provider,
-		fmt.Sprint("POOL_SIZE=", cmp.Or(p.size, poolSize)), "FORMAT="+previousFormat)
+		fmt.Sprint("POOL_SIZE=", cmp.Or(p.size, poolSize)))
 	if p.isPooled {
 		server.Env = append(server.Env, "POOLER=1")
 	}

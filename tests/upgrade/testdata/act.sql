@@ -1,4 +1,4 @@
--- Makes the histories of accounts_test.go and histories_test.go with the functions of the last release.
+-- Makes the histories of accounts_test.go and histories_test.go with the functions of 0.11.0.
 SELECT payments.get_recovery(); -- Restoring the dump counts as a loss of commits.
 SELECT payments.end_recovery();
 

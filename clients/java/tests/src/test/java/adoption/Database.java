@@ -71,7 +71,7 @@ record Database(String name) {
     }
 
     static String readReleasedScript() throws IOException {
-        Process git = new ProcessBuilder("git", "show", "dc7b307c:clients/guard.sql").start();
+        Process git = new ProcessBuilder("git", "show", "b7cd4617:clients/guard.sql").start();
         String script = new String(git.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
         Assert.hasText(script, "this test needs a clone with full history, for the script of the previous release");
         return script;
