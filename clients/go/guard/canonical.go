@@ -2,14 +2,12 @@ package guard
 
 import (
 	"bytes"
-	"encoding/json"
-	"fmt"
-	"maps"
+	"encoding/json/jsontext"
+	"errors"
+	"io"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 )
 
@@ -34,129 +32,55 @@ func canonicalize(body []byte) []byte {
 // normalize works like canonicalize, but accepts a number that parsers may round. It keeps such a number as written,
 // and sets isExact to false.
 func normalize(body []byte) (form []byte, isExact bool) {
-	if !json.Valid(body) {
+	var written bytes.Buffer
+	// The decoder replaces invalid Unicode with U+FFFD, so only the encoder can tell whether two names are equal.
+	decoder := jsontext.NewDecoder(bytes.NewBuffer(body),
+		jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
+	encoder := jsontext.NewEncoder(&written)
+	isExact = true
+	for isWhole := false; !isWhole; isWhole = decoder.StackDepth() == 0 {
+		depth := decoder.StackDepth()
+		token, err := decoder.ReadToken()
+		if err != nil || min(depth, decoder.StackDepth()) > maxDepth {
+			return nil, false
+		}
+		token, isKept := normalizeToken(token)
+		if encoder.WriteToken(token) != nil {
+			return nil, false
+		}
+		isExact = isExact && isKept
+	}
+	if _, err := decoder.ReadToken(); !errors.Is(err, io.EOF) {
 		return nil, false
 	}
-	r := jsonReader{Decoder: json.NewDecoder(bytes.NewReader(body)), isExact: true}
-	r.UseNumber()
-	value, ok := r.readValue(0)
-	if !ok {
+	value := jsontext.Value(written.Bytes())
+	if value.Format(jsontext.ReorderRawObjects(true), jsontext.AllowDuplicateNames(true)) != nil {
 		return nil, false
 	}
-	return appendValue(make([]byte, 0, len(body)), value), r.isExact
+	return value, isExact
 }
 
-type jsonReader struct {
-	*json.Decoder
-	isExact bool
-}
-
-func (r *jsonReader) readValue(depth int) (value any, ok bool) {
-	token, err := r.Token()
-	if err != nil || depth > maxDepth {
-		return nil, false
-	}
-	switch token := token.(type) {
-	case json.Delim:
-		if token == '[' {
-			value, ok = r.readArray(depth + 1)
-		} else {
-			value, ok = r.readObject(depth + 1)
+// normalizeToken returns the canonical spelling of a token, and whether every parser reads the token alike.
+func normalizeToken(token jsontext.Token) (_ jsontext.Token, isExact bool) {
+	switch token.Kind() {
+	case jsontext.KindString:
+		text := token.String()
+		return jsontext.String(text), !strings.ContainsRune(text, utf8.RuneError)
+	case jsontext.KindNumber:
+		if number, isExact := readNumber(token.String()); isExact {
+			return jsontext.Float(number), true
 		}
-		_, err = r.Token()
-		return value, ok && err == nil
-	case json.Number:
-		if number, isExact := readNumber(token); isExact {
-			return number, true
-		}
-		r.isExact = false
-	case string: // The decoder replaces invalid UTF-8 and unpaired surrogates.
-		r.isExact = r.isExact && !strings.ContainsRune(token, utf8.RuneError)
+		return token, false
 	}
 	return token, true
 }
 
-func (r *jsonReader) readArray(depth int) (values []any, ok bool) {
-	for r.More() {
-		value, ok := r.readValue(depth)
-		if !ok {
-			return nil, false
-		}
-		values = append(values, value)
-	}
-	return values, true
-}
-
-func (r *jsonReader) readObject(depth int) (members map[string]any, ok bool) {
-	members = map[string]any{}
-	for r.More() {
-		token, ok := r.readValue(depth)
-		name, _ := token.(string)
-		if _, isRepeated := members[name]; isRepeated || !ok {
-			return nil, false
-		}
-		if members[name], ok = r.readValue(depth); !ok {
-			return nil, false
-		}
-	}
-	return members, true
-}
-
-func readNumber(number json.Number) (value float64, isExact bool) {
-	mantissa, _, _ := strings.Cut(strings.ToLower(string(number)), "e")
+func readNumber(number string) (value float64, isExact bool) {
+	mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
 	digits := strings.TrimLeft(strings.Replace(mantissa, ".", "", 1), "-0")
 	if digits == "" {
 		return 0, true // also for -0
 	}
-	value, err := number.Float64()
+	value, err := strconv.ParseFloat(number, 64)
 	return value, err == nil && len(digits) <= maxDigits && math.Abs(value) >= leastNormal
-}
-
-func appendValue(text []byte, value any) []byte {
-	switch value := value.(type) {
-	case string:
-		return appendString(text, value)
-	case []any:
-		text = append(text, '[')
-		for _, element := range value {
-			text = append(appendValue(text, element), ',')
-		}
-		return append(bytes.TrimSuffix(text, []byte{','}), ']')
-	case map[string]any:
-		text = append(text, '{')
-		for _, name := range slices.SortedFunc(maps.Keys(value), compareUTF16) {
-			text = append(appendValue(append(appendString(text, name), ':'), value[name]), ',')
-		}
-		return append(bytes.TrimSuffix(text, []byte{','}), '}')
-	}
-	encoded, _ := json.Marshal(value) // This formats a finite number as ECMAScript does.
-	return append(text, encoded...)
-}
-
-// compareUTF16 orders strings by their UTF-16 code units.
-func compareUTF16(a, b string) int {
-	for a != "" && b != "" {
-		x, size := utf8.DecodeRuneInString(a)
-		if y, _ := utf8.DecodeRuneInString(b); x != y {
-			return slices.Compare(utf16.AppendRune(nil, x), utf16.AppendRune(nil, y))
-		}
-		a, b = a[size:], b[size:]
-	}
-	return len(a) - len(b)
-}
-
-// appendString appends a JSON string. It escapes only the characters that RFC 8785 escapes, and keeps every other byte.
-func appendString(text []byte, value string) []byte {
-	text = append(text, '"')
-	for _, character := range []byte(value) {
-		switch {
-		case strings.IndexByte("\"\\\b\t\n\f\r", character) >= 0:
-			text = append(text, strconv.Quote(string(rune(character)))[1:3]...)
-		case character < ' ':
-			text = fmt.Appendf(text, `\u%04x`, character)
-		default:
-			text = append(text, character)
-		}
-	}
-	return append(text, '"')
 }

@@ -52,3 +52,20 @@ func formatPart(part reflect.Value) string {
 	}
 	panic(fmt.Sprintf("payonce: a part of a scope must be a string, an integer or a fmt.Stringer, not %s", part.Type()))
 }
+
+// appendString appends a JSON string. It escapes only the characters that RFC 8785 escapes. Unlike jsontext, it keeps
+// invalid UTF-8, so that two callers never get the same scope.
+func appendString(text []byte, value string) []byte {
+	text = append(text, '"')
+	for _, character := range []byte(value) {
+		switch {
+		case strings.IndexByte("\"\\\b\t\n\f\r", character) >= 0:
+			text = append(text, strconv.Quote(string(rune(character)))[1:3]...)
+		case character < ' ':
+			text = fmt.Appendf(text, `\u%04x`, character)
+		default:
+			text = append(text, character)
+		}
+	}
+	return append(text, '"')
+}
