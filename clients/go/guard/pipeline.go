@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -79,12 +80,27 @@ func bindArguments(out *pgproto3.Frontend, bind *pgproto3.Bind, args []any) {
 		value, isBinary := arg.([]byte)
 		format, start := int16(pgx.BinaryFormatCode), len(texts)
 		if !isBinary && arg != nil {
-			texts = fmt.Append(texts, arg)
+			texts = appendText(texts, arg)
 			value, format = texts[start:], pgx.TextFormatCode
 		}
 		bind.Parameters, bind.ParameterFormatCodes = append(bind.Parameters, value), append(bind.ParameterFormatCodes, format)
 	}
 	out.SendBind(bind)
+}
+
+// appendText writes what fmt.Append would, but is faster for the types of the guard's own arguments.
+func appendText(text []byte, arg any) []byte {
+	switch arg := arg.(type) {
+	case string:
+		return append(text, arg...)
+	case bool:
+		return strconv.AppendBool(text, arg)
+	case int:
+		return strconv.AppendInt(text, int64(arg), 10)
+	case float64:
+		return strconv.AppendFloat(text, arg, 'g', -1, 64)
+	}
+	return fmt.Append(text, arg)
 }
 
 // exchange sends the queued messages and reads their results. isReady means that the connection can be used again.

@@ -73,21 +73,29 @@ func (c *recorder) isComplete() bool {
 
 // encodeHeaders returns the headers to store. earlier has those that were set before the handler ran.
 func encodeHeaders(header, earlier http.Header, extra []string) string {
-	stored := map[string]string{}
-	for _, name := range slices.Concat(contract.StoredHeaders, extra) {
-		values := header.Values(name)
-		if isCookie(name) { // Skip cookies from earlier middleware, which sets them again on a replay.
-			values = slices.DeleteFunc(slices.Clone(values), func(cookie string) bool { return slices.Contains(earlier.Values(name), cookie) })
-		}
-		if len(values) > 0 {
-			stored[name] = encodeHeaderValue(strings.Join(values, ", "))
+	members := make([]byte, 0, 128)
+	for _, names := range [][]string{contract.StoredHeaders, extra} {
+		for _, name := range names {
+			if values := listStoredValues(header, earlier, name); len(values) > 0 {
+				members = append(appendString(members, name), ':')
+				members = append(appendString(members, encodeHeaderValue(strings.Join(values, ", "))), ',')
+			}
 		}
 	}
-	if earlier.Get("Content-Encoding") != "" { // An outer middleware has set the header, but will compress the body only later.
-		delete(stored, "Content-Encoding")
+	return "{" + string(bytes.TrimSuffix(members, []byte{','})) + "}"
+}
+
+func listStoredValues(header, earlier http.Header, name string) []string {
+	values := header.Values(name)
+	switch {
+	case isCookie(name): // Skip cookies from earlier middleware, which sets them again on a replay.
+		return slices.DeleteFunc(slices.Clone(values), func(cookie string) bool {
+			return slices.Contains(earlier.Values(name), cookie)
+		})
+	case name == "Content-Encoding" && earlier.Get(name) != "":
+		return nil // An outer middleware has set the header, but will compress the body only later.
 	}
-	encoded, _ := json.Marshal(stored) // strings always encode
-	return string(encoded)
+	return values
 }
 
 func (c *recorder) send() {
