@@ -9,7 +9,7 @@ routes:
     guard: required                 # no payment without a key
     fingerprint: fields             # a retry's body may differ, except in the fields below
     fingerprint_fields: [/order_id, /amount, /currency]
-    ends: {"500": in_doubt}         # this service may respond 500 after it has paid
+    ends: {"422": release}          # this service validates before it pays, so a corrected request may keep its key
   - path: /refunds/{id}
     methods: [POST]
     guard: required

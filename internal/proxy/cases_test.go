@@ -366,6 +366,7 @@ func endCases() map[string]conformance {
 		"408":                           doubt("/pay", status(408), 502),
 		"425 releases":                  released("/pay", status(425), want{status: 425, body: "as it is"}),
 		"503 without Retry-After":       doubt("/pay", status(503), 502),
+		"500":                           doubt("/pay", status(500), 502),
 		"502":                           doubt("/pay", status(502), 502),
 		"504":                           doubt("/pay", status(504), 504),
 		"599":                           doubt("/pay", status(599), 502),
@@ -380,14 +381,14 @@ func endCases() map[string]conformance {
 		"an answer to an upgrade that nobody asked for": doubt("/pay", reaction{raw: "HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\nConnection: Upgrade\r\n\r\n"}, 502),
 		"timeout":                        doubt("/fast", silent, 504),
 		"timeout in the body":            doubt("/fast", reaction{raw: "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"}, 504),
-		"configured: 500 in doubt":       doubt("/ends", status(500), 502),
+		"configured: 500 is stored":      kept("/ends", 500, ""),
 		"configured: 4xx releases":       released("/ends", status(402), want{status: 402, body: "as it is"}),
 		"configured: 404 is stored":      kept("/ends", 404, ""),
 		"configured: 503 is stored":      kept("/ends", 503, "Retry-After: 1\r\n"),
 		"configured: a cut releases":     released("/ends", reaction{cut: true}, want{status: 503, code: "upstream_unavailable"}),
 		"configured: a timeout releases": released("/ends", silent, want{status: 503, code: "upstream_unavailable"}),
 	}
-	for _, status := range []int{200, 302, 400, 402, 404, 409, 422, 500} {
+	for _, status := range []int{200, 302, 400, 402, 404, 409, 422} {
 		cases[fmt.Sprintf("%d is stored", status)] = kept("/pay", status, "Location: /x\r\n")
 	}
 	return cases

@@ -108,7 +108,7 @@ func normalizeValue(node *yaml.Node, target reflect.Type) error {
 	case target.Kind() == reflect.Slice:
 		return fmt.Errorf("must be a list, such as [%s]", node.Value)
 	case target.Kind() == reflect.Map:
-		return errors.New(`must be a mapping, such as {"500": in_doubt}`)
+		return errors.New(`must be a mapping, such as {"500": store}`)
 	case target.Kind() == reflect.Struct:
 		return errors.New("must be a mapping, such as {guard: required}")
 	default:

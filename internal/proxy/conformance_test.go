@@ -214,10 +214,10 @@ routes:
   - {path: /short, lease: 3s}
   - {path: /strict/pay}
   - {path: "/strict/{rest:.*}", guard: off}
-  - {path: /ends/idempotent, upstream_idempotent: true, ends: {"500": in_doubt, cut: release}}
+  - {path: /ends/idempotent, upstream_idempotent: true, ends: {cut: release}}
   - path: /ends
     timeout: 1s
-    ends: {"500": in_doubt, 4xx: release, "404": store, "503": store, cut: release, timeout: release}
+    ends: {"500": store, 4xx: release, "404": store, "503": store, cut: release, timeout: release}
 `
 
 // This test runs the conformance cases with tracing on, because tracing must not change what the proxy forwards.

@@ -198,9 +198,6 @@ func (x *exchange) store(response *http.Response, body []byte, whole bool) error
 	if result.Outcome != guard.Completed {
 		return replacementResponse{func(w http.ResponseWriter) { x.proxy.respondWithoutClaim(w, x.r, x.rule, result) }}
 	}
-	if response.StatusCode >= http.StatusInternalServerError {
-		x.proxy.logKey(x.ctx, "stored a server error, which every retry will get", x.attempt.Request)
-	}
 	return nil
 }
 

@@ -58,7 +58,6 @@ var ends = []end{
 	{"2xx", class(2), Store},
 	{"3xx", class(3), Store},
 	{"4xx", class(4), Store},
-	{"500", is(http.StatusInternalServerError), Store},
 	{"503" + withRetryAfter, isBusy, Release},
 	{"5xx", class(5), InDoubt},
 }

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -64,19 +65,41 @@ routes: [{path: /open, guard: "off"}]`, acceptPayment)
 
 func TestConnectionIsNotReusedAfter500(t *testing.T) {
 	t.Parallel()
-	var closing sync.Map
+	var closing, downstreamKeys sync.Map
 	s, readLog := serveHandler(t, "", func(w http.ResponseWriter, r *http.Request) {
 		if _, used := closing.LoadOrStore(r.RemoteAddr, true); used {
 			panic(http.ErrAbortHandler)
 		}
 		_, _ = io.Copy(io.Discard, r.Body)
-		http.Error(w, r.Header.Get("Idempotency-Downstream-Key"), http.StatusInternalServerError)
+		downstreamKeys.Store(r.Header.Get("Idempotency-Key"), r.Header.Get("Idempotency-Downstream-Key"))
+		w.WriteHeader(http.StatusInternalServerError)
 	})
 	for i := range 20 {
 		got := s.postAsAnn("/pay", fmt.Sprint(i), strings.Repeat("x", i*i*100))
-		require.Equal(t, http.StatusInternalServerError, got.status, got.body)
-		require.Contains(t, readLog(), "downstream_key="+got.body)
+		require.Equal(t, "outcome_unknown", got.code())
+		downstreamKey, wasServed := downstreamKeys.Load(fmt.Sprint(i))
+		require.True(t, wasServed, "the request went to a connection that was closing")
+		require.Contains(t, readLog(), fmt.Sprint("downstream_key=", downstreamKey))
 	}
+}
+
+// An uncaught exception may follow a charge, so its key must outlast the TTL of a stored response.
+func TestA500LeavesItsKeyInDoubtBeyondTheTTL(t *testing.T) {
+	t.Parallel()
+	var runs atomic.Int64
+	s, _ := serveHandler(t, "", func(w http.ResponseWriter, _ *http.Request) {
+		runs.Add(1)
+		w.WriteHeader(http.StatusInternalServerError)
+	})
+	require.Equal(t, http.StatusBadGateway, s.postAsAnn("/pay", "k", "").status)
+	_, err := s.owner.Exec(t.Context(), `UPDATE guard.idempotency_keys
+		SET created_at = created_at - $1::interval, locked_at = locked_at - $1::interval,
+		    lease_until = lease_until - $1::interval, expires_at = expires_at - $1::interval`, "30 hours")
+	require.NoError(t, err)
+	retry := s.postAsAnn("/pay", "k", "")
+	require.Equal(t, http.StatusConflict, retry.status)
+	require.Equal(t, "outcome_unknown", retry.code())
+	require.EqualValues(t, 1, runs.Load())
 }
 
 func TestSmallBodiesPassWhenMemoryIsUsedUp(t *testing.T) {

@@ -40,7 +40,8 @@ func TestRepeatedKeys(t *testing.T) {
 func TestAFailedRetryRecordsTheDoubtThatItCovers(t *testing.T) {
 	t.Parallel()
 	var status atomic.Int64
-	s, _ := serveHandler(t, "defaults: {upstream_idempotent: true}", func(w http.ResponseWriter, r *http.Request) {
+	const routes = `defaults: {upstream_idempotent: true, ends: {"500": store}}`
+	s, _ := serveHandler(t, routes, func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(int(status.Load()))
 		echoKey(w, r)
 	})

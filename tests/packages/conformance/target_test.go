@@ -35,7 +35,7 @@ const proxyRoutes = `
 service: upstream
 defaults: {scope: "header:Authorization", answer_limit: 1048576, timeout: 5m}
 routes:
-  - {path: /recovering, upstream_idempotent: true, ends: {"500": in_doubt}}
+  - {path: /recovering, upstream_idempotent: true}
   - {path: /unscoped, scope: "header:X-Account"}
 `
 
