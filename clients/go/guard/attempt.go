@@ -30,6 +30,8 @@ type attempt struct {
 	backend int
 	// label names the route or the job in the log.
 	label slog.Attr
+	// shield is that of the innermost marker. It is nil for a job, without a key, and outside all markers.
+	shield *shield
 
 	fence    string
 	tookOver bool
@@ -87,6 +89,11 @@ func (a *attempt) readDeclared() Result {
 // with a key, the guard's SQL can still prevent the commit, for example if another attempt has taken over the key.
 func isSuccess(result Result, status int) bool {
 	return result == Success || result == ByStatus && status < http.StatusBadRequest && !repeatsRequest(status)
+}
+
+// isRejection reports whether a status is typical of a rate limiter or a login check.
+func isRejection(status int) bool {
+	return status == http.StatusUnauthorized || status == http.StatusTooEarly || status == http.StatusTooManyRequests
 }
 
 // repeatsRequest reports whether a status makes the client send its request again, to another address.

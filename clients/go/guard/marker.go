@@ -19,6 +19,8 @@ import (
 // The response is held here until next returns. If middleware inside next panics, or replaces the success with an error
 // or a redirect, the key is in doubt. So middleware that commits belongs inside, and a timeout outside. Of several
 // markers, the innermost one stores. Gin and Echo have their own in guardgin and guardecho.
+//
+// Once a key is claimed, the client's disconnect cancels no context inside next. Deadlines still apply.
 func StoreResponses(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_ = StoreAfter(w, r, func(w http.ResponseWriter, r *http.Request) error {
@@ -35,11 +37,12 @@ func StoreAfter(w http.ResponseWriter, r *http.Request, next func(http.ResponseW
 		return next(w, r)
 	}
 	m, returned := &marker{w: w}, false
-	inner := r.WithContext(context.WithValue(r.Context(), markerKey{}, m))
+	inner := r.WithContext(context.WithValue(m.shield.protect(r.Context()), markerKey{}, m))
 	if r.ContentLength < 0 {
 		m.hasBody.Store(hadBody(r))
 		inner.Body = watchedBody{r.Body, m}
 	}
+	defer m.shield.lift()
 	var err error
 	defer func() {
 		// Tracers read the matched pattern from their own request, and the server deletes the uploads of its own.
@@ -56,6 +59,7 @@ type markerKey struct{}
 type marker struct {
 	w       http.ResponseWriter
 	hasBody atomic.Bool
+	shield  shield
 
 	mu sync.Mutex // Timeout middleware runs the handler on another goroutine.
 	passage

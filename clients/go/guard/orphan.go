@@ -44,6 +44,7 @@ func (a *Attempt) awaitReasonToCancel(ctx context.Context, returned <-chan struc
 	case <-returned:
 		return ""
 	case <-a.incoming.Context().Done():
+	case <-a.shield.watchClient():
 	}
 	var seen evidence
 	for pause := time.Duration(0); reason == ""; pause = min(lease/3, a.route.getProbeTimeout()/4) {

@@ -125,6 +125,9 @@ func (s *Route) Begin(w http.ResponseWriter, r *http.Request, findScope func() s
 	if s.connect == nil {
 		a.marker, _ = ctx.Value(markerKey{}).(*marker)
 	}
+	if read.key != "" {
+		a.shield = findShield(ctx)
+	}
 	switch {
 	case s.connect == nil && a.marker == nil && !standsIn && testmode.Resets.Load() == 0:
 		slog.ErrorContext(ctx, "payonce: the request has not passed through StoreResponses, so the handler did not "+

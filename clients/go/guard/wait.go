@@ -80,6 +80,17 @@ func (q *queue) takeTurn(ctx context.Context, pause time.Duration) bool {
 	}
 }
 
+// claimShielded is one try at the key. The shield goes up first, because the client may disconnect while the claim
+// commits. It comes down again after a refusal, so that a disconnect ends a wait.
+func (a *attempt) claimShielded(ctx, work context.Context) *outcome {
+	a.shield.addClaims(1)
+	got := a.claimKey(ctx, work)
+	if got != nil {
+		a.shield.addClaims(-1)
+	}
+	return got
+}
+
 // open tries to claim the key. It returns nil if the work may run, and otherwise the replay or the error to report.
 // While another attempt has the key, open retries for as long as the route's Wait option allows. If the context is
 // cancelled, open stops retrying, but a try that has already begun runs to its end. work is the context that the
@@ -89,7 +100,7 @@ func (a *attempt) open(caller, work context.Context) *outcome {
 	if testmode.IsStandingIn() {
 		return a.standIn(ctx)
 	}
-	got := a.claimKey(ctx, work)
+	got := a.claimShielded(ctx, work)
 	if s.wait == 0 || !got.isConflict() {
 		return got
 	}
@@ -101,7 +112,7 @@ func (a *attempt) open(caller, work context.Context) *outcome {
 	waiting, cancel := context.WithTimeout(caller, s.wait)
 	defer cancel()
 	for pause := firstPause; got.isConflict() && joined.takeTurn(waiting, pause); pause = min(pause*3/2, longestPause) {
-		got = a.claimKey(ctx, work)
+		got = a.claimShielded(ctx, work)
 		<-joined.turn
 	}
 	return got

@@ -203,9 +203,11 @@ func TestHandlerOutlastsItsTimeout(t *testing.T) {
 			f.charge(w, r)
 		})
 		limited := http.TimeoutHandler(follow(slow, func(http.ResponseWriter, *http.Request) { close(ended) }), time.Hour, "")
-		f.expect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			guard.StoreResponses(limited).ServeHTTP(w, r.WithContext(timedOut))
-		}), 0, "503")
+		f.expect(guard.StoreResponses(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			ctx, cancel := context.WithCancel(r.Context())
+			defer context.AfterFunc(timedOut, cancel)()
+			limited.ServeHTTP(w, r.WithContext(ctx))
+		})), 0, "503")
 		f.expect(f.serve(f.refuse, options...), 0, inProgress)
 		return func() {
 			close(resume)
