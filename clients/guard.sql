@@ -1,4 +1,4 @@
--- payonce: the guard alone, version 19.
+-- payonce: the guard alone, version 20.
 --
 -- Idempotency keys in PostgreSQL 15 or newer: claim a key before the work,
 -- store the response with it, replay that response to every retry. Nothing
@@ -23,7 +23,7 @@
 --             is_distributed, is_held, is_recovering, once, open_request,
 --             open_request_with_note, open_requests, purge, purge_batch, purge_expired,
 --             purge_job, record_claim, record_commit, reference, release, renew,
---             renew_request, require_version, resolve_key, sqlstates, start,
+--             renew_request, require_version, resolve_key, start,
 --             start_in_transaction, stats, store_request, table_pages, version
 -- Audit log:  log_statement = ddl logs nothing of this file, which is one DO statement.
 --             Run it with log_statement = all to log it.
@@ -116,12 +116,12 @@ BEGIN
     END LOOP;
     IF pg_catalog.to_regprocedure('guard.version()') IS NOT NULL THEN
         EXECUTE 'SELECT guard.version()' INTO v_installed;
-        IF v_installed > 19 THEN
-            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 19', v_installed
+        IF v_installed > 20 THEN
+            RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by the older version 20', v_installed
                 USING ERRCODE = 'object_not_in_prerequisite_state';
         END IF;
     END IF;
-    PERFORM pg_catalog.set_config('payonce.had_version', coalesce(v_installed, 19)::text, true);
+    PERFORM pg_catalog.set_config('payonce.had_version', coalesce(v_installed, 20)::text, true);
     PERFORM pg_catalog.set_config('payonce.had', coalesce((
         SELECT pg_catalog.array_agg(o.oid)::text
           FROM (SELECT n.oid, n.oid FROM pg_catalog.pg_namespace AS n
@@ -166,7 +166,7 @@ BEGIN
             WHEN insufficient_privilege THEN
                 IF pg_catalog.to_regprocedure('guard.version()') IS NULL THEN
                     RAISE;
-                ELSIF guard.version() = 19 AND pg_catalog.has_function_privilege(
+                ELSIF guard.version() = 20 AND pg_catalog.has_function_privilege(
                     coalesce(nullif(c_named, ''), current_user), 'guard.claim'::pg_catalog.regproc::oid, 'EXECUTE')
                 THEN
                     RAISE EXCEPTION 'guard version % is installed, and cannot be replaced by %', guard.version(),
@@ -710,6 +710,11 @@ BEGIN
         IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
             SELECT * INTO status, headers, body
               FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
+        ELSIF v_closed.outcome = 'abandoned' AND p_status IN (401, 425, 429)
+            AND coalesce(p_result, 'by_status') = 'by_status'
+        THEN
+            RAISE WARNING 'the status % does not release an idempotency key, so this key is in doubt', p_status
+                USING HINT = 'Limit and authenticate before start. If no work began, pass no_effect as p_result.';
         END IF;
     END IF;
 END;
@@ -721,7 +726,7 @@ transaction that writes the work''s rows. p_headers is a JSON object. Its number
 with commas, and its nulls are left out. Several cookies stay a list, because each needs a header of its own.
 Set-Cookie, Content-Length and Transfer-Encoding are returned but never stored.
 p_result is that of close_request, except that 307 and 308 are successes. By default, a success or a decline is stored,
-and a 5xx leaves the key in doubt.
+and 401, 408, 425, 429 or a 5xx leaves the key in doubt.
 A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
 stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';
 
@@ -992,7 +997,7 @@ BEGIN
                    'cancel_request', 'open_requests', 'close_requests',
                    'enter_request', 'store_request', 'record_claim', 'complete_request',
                    'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
-                   'version', 'require_version', 'check_installation', 'stats', 'count_doubts', 'sqlstates',
+                   'version', 'require_version', 'check_installation', 'stats', 'count_doubts',
                    'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference',
                    'resolve_key']),
                ('reconciler', ARRAY['next_doubt', 'settle_doubt'], ARRAY['lock_doubt', 'settle_doubt_with_remark'])
@@ -1073,49 +1078,6 @@ COMMENT ON FUNCTION guard.require_version(int) IS
 'Returns true, or raises 42883 (undefined_function) if the installed guard is older than p_version. The packages call it within
 their claim. Otherwise a handler could run, and only then find that its response cannot be stored.';
 
--- This lists only errors. Business outcomes are returned as data, so they have
--- no SQLSTATE.
-CREATE OR REPLACE FUNCTION guard.sqlstates()
-RETURNS TABLE (sqlstate text, name text, meaning text)
-LANGUAGE plpgsql
-IMMUTABLE
-SECURITY DEFINER
-SET search_path = pg_catalog, pg_temp
-AS $function$
-BEGIN
-    RETURN QUERY VALUES
-        ('IK001', 'invalid_scope', 'the scope is null, empty or longer than 255 characters'),
-        ('IK002', 'invalid_key', 'the key is null, empty or longer than 255 characters'),
-        ('IK003', 'invalid_request_path', 'the request path is null, empty or longer than 2048 characters'),
-        ('IK004', 'invalid_request_hash', 'the request hash is not 32 bytes, or the request is only a placeholder'),
-        ('IK005', 'invalid_lease', 'the lease is not above 0 and at most 1 day'),
-        ('IK006', 'invalid_ttl', 'the time to live is shorter than the lease or longer than 3650 days'),
-        ('IK007', 'invalid_fence', 'the fence is null'),
-        ('IK008', 'invalid_status', 'the response status is not 100 to 599'),
-        ('IK009', 'invalid_headers', 'the response headers are not a JSON object'),
-        ('IK010', 'contention', 'other transactions changed the key too often during one claim; try again'),
-        ('IK011', 'invalid_purge', 'a parameter of purge or schedule_purge is out of range'),
-        ('IK012', 'pg_cron_missing', 'pg_cron is not in this database; the hint says what to do'),
-        ('IK013', 'citus_missing', 'Citus is not in this database; the hint says what to do'),
-        ('IK014', 'invalid_operation', 'a parameter of an operator''s function is out of range'),
-        ('IK015', 'scope_shared', 'the key given to once belongs to a request'),
-        ('IK016', 'invalid_transaction', 'the transaction state is not none, open, committing or ended'),
-        ('IK017', 'invalid_token', 'the claim token is not 16 bytes, or the ticket is not one of start or enter_request'),
-        ('IK018', 'invalid_result', 'the result is not by_status, success, failure, no_effect or unknown'),
-        ('IK019', 'not_stored', 'the response was not stored, so the transaction must not commit'),
-        ('IK020', 'invalid_note', 'the note is not a JSON object of at most 2048 bytes'),
-        ('IK021', 'invalid_reconciling', 'a verdict, its ticket or the step of a reference is invalid'),
-        ('IK022', 'key_in_doubt', 'claim found a key in doubt, and p_recovers is null'),
-        ('IK101', 'invalid_charge', 'a parameter of a payments function is out of range'),
-        ('IK102', 'journal_is_append_only', 'the journal refuses UPDATE, DELETE and TRUNCATE'),
-        ('IK103', 'order_has_charges', 'an order that has charges cannot be deleted'),
-        ('IK104', 'numbers_taken', 'both numbers for a new charge are other charges'' numbers');
-END;
-$function$;
-
-COMMENT ON FUNCTION guard.sqlstates() IS
-'Lists the SQLSTATEs of class IK that payonce''s functions raise, each with its name and meaning.';
-
 -- The number is GuardVersion in sql/sql.go.
 CREATE OR REPLACE FUNCTION guard.version()
 RETURNS int
@@ -1125,7 +1087,7 @@ SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
-    RETURN 19;
+    RETURN 20;
 END;
 $function$;
 
@@ -4668,8 +4630,8 @@ the response was too large to store. p_result is one of:
   failure    Store the response, such as a decline. The handler''s rows roll back.
   no_effect  Release the key, unless it has recorded effects or an earlier attempt may have done the work.
   unknown    Leave the key in doubt and record that it may have effects.
-  by_status  307, 308, 401, 425 and 429 mean no_effect. 5xx, and 408 unless p_store_408 is set, are errors.
-             Any other status means success below 400 and failure from 400.
+  by_status  307 and 308 are a router''s redirects, and mean no_effect. 401, 425, 429 and 5xx are errors, and so is 408
+             unless p_store_408 is set. Any other status means success below 400 and failure from 400.
 p_transaction is one of:
   open        This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
               commit fails, roll back and call again with ended.
@@ -5507,7 +5469,10 @@ AS $function$
 BEGIN
     RETURN CASE
         WHEN p_result <> 'by_status' THEN p_result
-        WHEN p_status IN (307, 308, 401, 425, 429) THEN 'no_effect'
+        WHEN p_status IN (307, 308) THEN 'no_effect'
+        -- These ask for a retry, so they cannot be stored. They do not prove that nothing was done, because a handler
+        -- may pass on another service's status after it has charged.
+        WHEN p_status IN (401, 425, 429) THEN 'error'
         WHEN p_status < 400 THEN 'success'
         WHEN p_status < 500 AND (p_status <> 408 OR p_store_408) THEN 'failure'
         ELSE 'error' END;
@@ -6142,7 +6107,6 @@ DECLARE
         'guard.sent_downstream_key(text, text, text, bytea)',
         'guard.settle_doubt(text, text, text, text, int, text, bytea, text)',
         'guard.settle_doubt_with_remark(text, text, text, text, int, text, bytea, text)',
-        'guard.sqlstates()',
         'guard.start(text, text, text, text, uuid, text, boolean, double precision, double precision, text, text, boolean, int, text, text)',
         'guard.start_in_transaction(text, text, text, text, uuid, text, boolean, double precision, double precision, text)',
         'guard.state(timestamptz, timestamptz, timestamptz, timestamptz)',
@@ -6158,6 +6122,7 @@ DECLARE
         'guard.claim_request',
         'guard.finish_request',
         'guard.pin_claim',
+        'guard.sqlstates',
         'guard.unclaim',
         'guard.undo_claim']::text[];
     -- The tables, views and types.
@@ -6289,7 +6254,7 @@ $do$;
 INSERT INTO guard.upgrades (from_version, upgraded_at)
 SELECT had.version, pg_catalog.clock_timestamp()
   FROM (VALUES (pg_catalog.current_setting('payonce.had_version')::int)) AS had (version)
- WHERE had.version < 19
+ WHERE had.version < 20
     ON CONFLICT DO NOTHING;
 
 -- Gives the service's role its access. The role payonce_app is missing if the schema's owner may not create roles.

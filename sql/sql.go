@@ -16,7 +16,7 @@ import (
 
 // GuardVersion is what guard.version() returns. Raise it with the first change to the guard's SQL after a release.
 // Values up to 13 equal the schema version. Later values are independent of it.
-const GuardVersion = 19
+const GuardVersion = 20
 
 // Files holds the SQL source of the functions, in one folder per schema.
 //

@@ -343,6 +343,9 @@ public class IdempotencyGuard implements Filter {
 
     /** One attempt to run a request or a job. This class manages the transaction, and a subclass claims the key. */
     private static abstract class Attempt {
+        /** Whether the log has said why a rejection leaves its key in doubt. */
+        private static final AtomicBoolean HAS_EXPLAINED = new AtomicBoolean();
+
         final Guard guard;
         final Route route;
         final Transaction transaction;
@@ -366,6 +369,11 @@ public class IdempotencyGuard implements Filter {
         record Ending(int status, String headers, byte[] body, Result result) {
             boolean mayCommit() {
                 return result == null ? status < 400 : result == Result.SUCCESS;
+            }
+
+            /** Returns whether the status decides, and is typical of a rate limiter or a login check. */
+            boolean isRejection() {
+                return result == null && (status == 401 || status == 425 || status == 429);
             }
 
             String formatResult() {
@@ -435,6 +443,9 @@ public class IdempotencyGuard implements Filter {
                     logDoubt(claim.downstreamKey, unused
                         ? "a handler failed and never used the guard's transaction; it may have written elsewhere"
                         : "an attempt ended without a final result");
+                }
+                if (row.outcome().equals("abandoned") && ending.isRejection() && !HAS_EXPLAINED.getAndSet(true)) {
+                    Guard.LOG.warning(Contract.NOT_RELEASED_MESSAGE);
                 }
                 boolean isOvertaken = transaction != null && row.outcome().equals("replay");
                 if (isOvertaken && (claim.lost || ending.mayCommit() && !unused)) {
@@ -1286,8 +1297,8 @@ public class IdempotencyGuard implements Filter {
     public static final class Contract {
         static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
         static final String CHECK = "SELECT * FROM guard.check_installation()";
-        static final String CLAIM = "SELECT * FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(19), ?, ?, ?, ?, ?)";
-        static final String CLAIM_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(19), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''), ?)";
+        static final String CLAIM = "SELECT * FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(20), ?, ?, ?, ?, ?)";
+        static final String CLAIM_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(20), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''), ?)";
         static final String CLOSE_HERE = "SELECT * FROM (SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) OFFSET 0) AS closed";
         static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String COMPLETE = "SELECT guard.complete_request(?, ?, ?::text::bigint, ?, ?::text::jsonb, ?, ?) AS outcome";
@@ -1312,13 +1323,14 @@ public class IdempotencyGuard implements Filter {
         static final String STORE = "SELECT * FROM guard.store_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
         static final String UNSEAL = "CLOSE payonce_transaction";
         static final String VERSION = "SELECT guard.version() AS version";
-        static final int GUARD_VERSION = 19;
+        static final int GUARD_VERSION = 20;
         static final String CONTRADICTED_MESSAGE = "the verdict Unpaid contradicts a stored success or an earlier verdict Paid; the look-up probably uses another identifier than the handler sent, and then misses every charge";
         static final String DISCARDED_MESSAGE = "a handler's rows were rolled back, because a verdict or another attempt finished its key first; the client gets the stored response";
         static final String JOB_UNPAID_MESSAGE = "the verdict Unpaid is now a job's result; the next run returns that result normally although nothing was sent, so the caller must check it, and use a new key to send again";
         static final String NO_ACCESS_MESSAGE = "the guard's owner gives a role access with: SELECT {schema}.grant_access('ROLE')";
         static final String NO_SQL_MESSAGE = "the schema {schema} does not have the guard's SQL, and this package needs version {needed}; run the package's install command, or add a migration that runs its SQL";
         static final String NOT_POSTGRESQL_MESSAGE = "the guard needs PostgreSQL, but the database is {database}; in tests, turn on the stand-in of the package's testing module";
+        static final String NOT_RELEASED_MESSAGE = "the statuses 401, 425 and 429 do not release a key whose handler has started; put rate limits and authentication before the guard, or release the claim in a handler that has done nothing";
         static final String OLD_SQL_MESSAGE = "the schema {schema} has version {installed} of the guard's SQL, and this package needs version {needed}; run the package's install command, or add a new migration that runs its SQL";
         static final String OTHER_SCHEMA_MESSAGE = "a key was refused because it was first used under another database schema (current_schema()); if each tenant has its own schema, add the tenant to the route's scope";
         static final String OVERDUE_UNKNOWN_MESSAGE = "could not look for keys that are overdue for reconciling";
@@ -2784,7 +2796,7 @@ public class IdempotencyGuard implements Filter {
 
     /** A handler's success on its way to {@link StoreResponses}. Its key stays claimed until then. */
     private static final class HeldSuccess {
-        /** The status that replaces a success is never classified, because a 401 or a 429 would release the key. */
+        /** The status that replaces a success is never classified, because a 402 would be stored as a decline. */
         private static final Attempt.Ending LOST = new Attempt.Ending(500, "{}", new byte[0], Result.UNKNOWN);
 
         private final Exchange exchange;

@@ -125,9 +125,5 @@ func TestFunctionsThatDescribeTheInstallation(t *testing.T) {
 			{"guard.table_pages() - max((ctid::text::point)[0])" + fromKeys, "1"},
 		},
 		"version and is_distributed": {{"guard.version() >= 1, guard.require_version(guard.version()), guard.is_distributed()", "t t f"}},
-		"sqlstates": {{
-			`bool_and(sqlstate ~ '^IK[0-9]{3}$' AND name ~ '^[a-z_]+$' AND meaning <> ''), count(DISTINCT sqlstate) = count(*),
-				count(DISTINCT name) = count(*) FROM guard.sqlstates()`, "t t t",
-		}},
 	})
 }

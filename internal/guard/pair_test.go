@@ -155,6 +155,27 @@ func TestPairStoresARedirect(t *testing.T) {
 	}
 }
 
+// The work may have charged before it passed on another service's status.
+func TestNoStatusReleasesAKeyOfThePair(t *testing.T) {
+	t.Parallel()
+	c := newPairCaller(t)
+	for _, status := range []string{"401", "425", "429"} {
+		require.Equal(t, status+" later", c.finish(c.start(status), status+", 'later'").summarize())
+		require.Equal(t, "409 outcome_unknown", c.start(status).summarize())
+
+		const recovers = "p_recovers => true"
+		first := c.start("recovers"+status, recovers)
+		require.Equal(t, false, first["check_first"])
+		c.finish(first, status)
+		retry := c.start("recovers"+status, recovers)
+		require.NotNil(t, retry["ticket"])
+		require.Equal(t, true, retry["check_first"])
+
+		c.finish(c.start("released"+status), status+", p_result => 'no_effect'")
+		require.NotNil(t, c.start("released" + status)["ticket"])
+	}
+}
+
 func TestPairRejectsWithReadyResponses(t *testing.T) {
 	t.Parallel()
 	c := newPairCaller(t)

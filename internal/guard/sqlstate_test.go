@@ -10,13 +10,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
+	"github.com/payonce/payonce/sql"
 )
 
 // The SQLSTATE registry and the codes that the functions raise must agree.
 func TestSQLStateRegistry(t *testing.T) {
 	t.Parallel()
 	conn := pgtest.New(t).AppConn(t)
-	codes := rows(t, conn, "SELECT sqlstate FROM guard.sqlstates() ORDER BY 1")
+	var codes []string
+	names := map[string]bool{}
+	for _, state := range sql.States {
+		require.Regexp(t, `^[a-z_]+$`, state.Name)
+		require.NotEmpty(t, state.Meaning)
+		require.NotContains(t, names, state.Name)
+		codes, names[state.Name] = append(codes, state.Code), true
+	}
 	raised := map[string]bool{}
 	for _, text := range rows(t, conn, "SELECT prosrc FROM pg_proc WHERE pronamespace IN "+ourSchemas) {
 		for _, code := range raisedIn(text) {

@@ -173,7 +173,9 @@ var transactionalCases = map[string]func(t *testing.T, a, b *entrant){
 		}{
 			{402, "by_status", "ended", "completed", "replay 402"},
 			{500, "by_status", "ended", "released", "claimed"},
-			{429, "by_status", "none", "released", "claimed"},
+			{429, "by_status", "ended", "released", "claimed"},
+			{429, "by_status", "none", "abandoned", "in_doubt recovered"},
+			{429, "no_effect", "none", "released", "claimed"},
 			{500, "by_status", "none", "abandoned", "in_doubt recovered"},
 			{200, "unknown", "ended", "abandoned", "in_doubt recovered"},
 			{303, "by_status", "committing", "completed", "replay 303"},

@@ -93,6 +93,11 @@ BEGIN
         IF v_closed.outcome NOT IN ('completed', 'released', 'abandoned') THEN
             SELECT * INTO status, headers, body
               FROM guard.build_response(v_closed.outcome, v_closed.status, v_closed.headers, v_closed.body);
+        ELSIF v_closed.outcome = 'abandoned' AND p_status IN (401, 425, 429)
+            AND coalesce(p_result, 'by_status') = 'by_status'
+        THEN
+            RAISE WARNING 'the status % does not release an idempotency key, so this key is in doubt', p_status
+                USING HINT = 'Limit and authenticate before start. If no work began, pass no_effect as p_result.';
         END IF;
     END IF;
 END;
@@ -104,6 +109,6 @@ transaction that writes the work''s rows. p_headers is a JSON object. Its number
 with commas, and its nulls are left out. Several cookies stay a list, because each needs a header of its own.
 Set-Cookie, Content-Length and Transfer-Encoding are returned but never stored.
 p_result is that of close_request, except that 307 and 308 are successes. By default, a success or a decline is stored,
-and a 5xx leaves the key in doubt.
+and 401, 408, 425, 429 or a 5xx leaves the key in doubt.
 A success raises IK019 if the key was taken over or already has a response. Roll back and send 500; a retry gets the
 stored response. Raises IK008, IK009, IK017 and IK018 for invalid arguments.';

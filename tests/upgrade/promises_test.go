@@ -29,6 +29,7 @@ import (
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/internal/testkit/testenv"
+	"github.com/payonce/payonce/sql"
 )
 
 // TestPromises checks that this version still has every public name of the last release, such as its commands, flags,
@@ -142,7 +143,7 @@ func findVariables(t *testing.T, program string) func(name string) bool {
 	return func(name string) bool { return read[name] || bytes.Contains(compiled, []byte(name)) }
 }
 
-// functionsSQL lists the parameters and results of the public functions in the schema guard, and their SQLSTATEs.
+// functionsSQL lists the parameters and results of the public functions in the schema guard.
 const functionsSQL = `
 WITH called AS (
     SELECT p.*, p.oid::regproc::text AS name
@@ -160,14 +161,15 @@ SELECT format('sql %s result %s %s %s', c.name, i - c.pronargs, c.proargnames[i]
   FROM called AS c, generate_series(c.pronargs + 1, cardinality(c.proallargtypes)) AS i
 UNION ALL
 SELECT format('sql %s %s %s %s', a.attrelid::regclass, a.attnum, a.attname, format_type(a.atttypid, NULL))
-  FROM pg_attribute AS a WHERE a.attrelid IN ('guard.result'::regclass, 'guard.opened_request'::regclass)
-UNION ALL
-SELECT format('sqlstate %s %s', s.sqlstate, s.name) FROM guard.sqlstates() AS s`
+  FROM pg_attribute AS a WHERE a.attrelid IN ('guard.result'::regclass, 'guard.opened_request'::regclass)`
 
 func (f facts) functions(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	for _, fact := range queryStrings(t, conn, functionsSQL) {
 		f[fact] = true
+	}
+	for _, state := range sql.States {
+		f["sqlstate "+state.Code+" "+state.Name] = true
 	}
 }
 

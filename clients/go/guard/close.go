@@ -68,6 +68,11 @@ func (a *attempt) close(ctx context.Context, response record, result Result) *ou
 	if got.name == "abandoned" || got.name == "failed" && (a.route.recovers || a.note != nil) {
 		a.logDoubt(ctx, slog.LevelWarn, doubt)
 	}
+	if got.name == "abandoned" && result == ByStatus && isRejection(response.status) {
+		a.route.guard.warnedRejection.Do(func() {
+			slog.WarnContext(ctx, "payonce: "+contract.Messages["not_released"], a.label)
+		})
+	}
 	isLost := atomic.LoadUint32(&a.claim.lost) != 0
 	if got.name == "replay" && a.tx != nil && (isLost || state == "ended" && isSuccess(result, response.status)) {
 		a.logDoubt(ctx, slog.LevelWarn, "payonce: "+contract.Messages["discarded"])

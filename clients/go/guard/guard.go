@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,6 +52,8 @@ type Guard struct {
 	// borrowing counts the requests and jobs that are waiting for a connection.
 	borrowing atomic.Int32
 	jobs      memory
+	// warnedRejection limits the advice for a 401, 425 or 429 to the first key that one of them leaves in doubt.
+	warnedRejection sync.Once
 	// extraConnections has an element for each connection of callOutsidePools.
 	extraConnections chan struct{}
 }

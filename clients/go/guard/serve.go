@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"slices"
 	"time"
 )
 
@@ -31,8 +30,6 @@ type Attempt struct {
 	isReplaced bool
 	// isHandlersRedirect means that the response is a 307 or 308 that no router has written.
 	isHandlersRedirect bool
-	// HasForeignStatus means that the status is that of an error which may be another service's. It releases no key.
-	HasForeignStatus bool
 
 	// marker is the innermost StoreResponses of a route without a transaction. Only under guardtest can it be missing.
 	marker *marker
@@ -110,8 +107,6 @@ func (a *Attempt) End() {
 	response, result := a.Response(), a.classify()
 	if result == ByStatus && a.isHandlersRedirect {
 		result = Success
-	} else if result == ByStatus && a.HasForeignStatus && slices.Contains([]int{401, 425, 429}, response.Status) {
-		response.Status = http.StatusInternalServerError
 	}
 	var instead *outcome
 	// A handler that wrote nothing or that failed must not count as a success, whatever the status is.

@@ -7,7 +7,6 @@ package guardecho5
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net/http"
 
@@ -75,7 +74,6 @@ func Middleware(g *guard.Guard, scope func(*echo.Context) string, options ...gua
 				attempt.WriteHeader(http.StatusInternalServerError)
 			}
 			if err != nil && attempt.Response().Status == 0 {
-				attempt.HasForeignStatus = hasForeignStatus(err)
 				c.Echo().HTTPErrorHandler(c, err)
 				if attempt.Response().Status == 0 {
 					attempt.WriteHeader(http.StatusInternalServerError)
@@ -85,13 +83,6 @@ func Middleware(g *guard.Guard, scope func(*echo.Context) string, options ...gua
 			return err
 		}
 	}
-}
-
-// hasForeignStatus reports whether Echo takes a status from an error that is not its own, such as that of an SDK.
-func hasForeignStatus(err error) bool {
-	var coder echo.HTTPStatusCoder
-	return errors.As(err, &coder) && !errors.As(err, new(*echo.HTTPError)) &&
-		!errors.Is(err, echo.ErrUnauthorized) && !errors.Is(err, echo.ErrTooManyRequests)
 }
 
 // repeatWatch handles the log of an echo.Response, which logs nothing but a second call of WriteHeader.

@@ -17,7 +17,6 @@
  * How a response came about.
  * @typedef {object} Origin
  * @property {boolean} raised It comes from an error handler.
- * @property {boolean} [isDeliberate] The error is the framework's own way to respond, so the handler chose its status.
  * @property {boolean} [isRouted] It comes from a route, and not from the router itself.
  * @property {boolean} [wasReplaced] It comes from middleware, in place of the handler's success.
  * @property {() => Promise<boolean>} [passOut] Sends a success through middleware, and tells whether it is still one.
@@ -68,11 +67,23 @@ const STORED_HEADERS = contract.stored_headers.map(addLowerCase)
 
 /** The guard's SQL releases the key after these redirects, unless it is told that they are a success. */
 const REPEATING_REDIRECTS = [307, 308]
-const RELEASING_ERRORS = [401, 425, 429]
+/** The statuses that are typical of a rate limiter or a login check. */
+const REJECTIONS = [401, 425, 429]
+let hasExplainedRejection = false
 
 /** @type {(ending: Pick<Ending, 'status' | 'result'>) => boolean} */
 const isSuccess = ({ status, result }) =>
   result === 'by_status' ? status < 400 && !REPEATING_REDIRECTS.includes(status) : result === 'success'
+
+/**
+ * Says once how to keep a rejected request's key out of doubt.
+ * @param {Ending} ending
+ */
+function explainRejection ({ status, result }) {
+  if (hasExplainedRejection || result !== 'by_status' || !REJECTIONS.includes(status)) return
+  hasExplainedRejection = true
+  console.warn(`payonce: ${contract.messages.not_released}`)
+}
 
 /** @param {unknown} error */
 function explainRefusal (error) {
@@ -281,6 +292,7 @@ class Attempt {
     // response already stored, and only waits until the synchronous standby, if any, has it too.
     const row = (transaction && await this.#endTransaction(transaction, stored, succeeded)) ?? await this.#store(stored, this.#state, succeeded)
     this.#logIfInDoubt(row.outcome)
+    if (row.outcome === 'abandoned') explainRejection(ending)
     if (transaction && row.outcome === 'replay' && (this.#lost || (succeeded && transaction.used))) {
       const name = describeKey({ ...this.#name, downstreamKey: this.#claim?.downstreamKey ?? '' })
       console.warn(`payonce: ${contract.messages.discarded}: ${name}`)
@@ -306,7 +318,7 @@ class Attempt {
    * @param {Reply | null} response @param {Origin} origin
    * @returns {Promise<Ending>}
    */
-  async #judge (response, { raised, isDeliberate, isRouted }) {
+  async #judge (response, { raised, isRouted }) {
     /** @type {Record<string, string>} */
     const headers = Object.create(null)
     for (const [name, value] of response?.headers ?? []) headers[name.toLowerCase()] = Array.isArray(value) ? value.join(', ') : String(value)
@@ -327,9 +339,7 @@ class Attempt {
       console.warn('payonce: a handler threw, but its response looks like a success; the guard treats it as a 500, and rolls back its transaction')
       return { status: 500, headers, body, result: 'by_status' }
     }
-    // Frameworks respond with the status of any error, which another service's SDK may have thrown after a charge.
-    const mayBeForeign = raised && !isDeliberate && !result && RELEASING_ERRORS.includes(status)
-    return { status: mayBeForeign ? 500 : status, headers, body, result: result ?? 'by_status' }
+    return { status, headers, body, result: result ?? 'by_status' }
   }
 
   /**

@@ -8,7 +8,7 @@
 /** @typedef {InstanceType<typeof ModuleRef>} Modules */
 
 const { finished } = require('node:stream')
-const { HttpException, Inject, Injectable, Scope, UseInterceptors, createParamDecorator } = require('@nestjs/common')
+const { Inject, Injectable, Scope, UseInterceptors, createParamDecorator } = require('@nestjs/common')
 const { ContextIdFactory, HttpAdapterHost, ModuleRef } = require('@nestjs/core')
 const { Observable } = require('rxjs')
 const { Guard } = require('./guard')
@@ -57,10 +57,7 @@ const guardHandler = (route, context, next) => new Observable((subscriber) => {
         progress.status = findStatus(context, res, value)
         subscriber.next(value)
       },
-      error (error) {
-        progress.isDeliberate = error instanceof HttpException
-        subscriber.error(error)
-      },
+      error: (error) => subscriber.error(error),
       complete () {
         completed = true
         subscriber.complete()

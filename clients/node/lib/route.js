@@ -14,7 +14,6 @@
  * What a framework's adapter has seen of the handler.
  * @typedef {object} Progress
  * @property {boolean} failed It threw before it responded.
- * @property {boolean} [isDeliberate] What it threw is the framework's own way to respond.
  * @property {boolean} isRouted A route has matched. Otherwise the response is the router's own.
  * @property {number} [status] Its own status, if other code may change that before the guard gets the response.
  * @property {unknown} [location] The Location that went with that status, if it is known.
@@ -209,7 +208,6 @@ class Route {
     if (joined && req.emit !== emit) req.emit = emit
     const replacement = await attempt.finish(response, {
       raised: progress.failed,
-      isDeliberate: progress.isDeliberate,
       isRouted: progress.isRouted,
       wasReplaced: delivery.wasReplaced(progress),
       passOut: () => delivery.passOut(progress)

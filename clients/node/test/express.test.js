@@ -146,7 +146,7 @@ test('a lost connection fails the request, and the retry runs it', async (t) => 
   assert.deepEqual([await send(key), await send(key), await countRows(key)], ['500 internal_error', '201', 1])
 })
 
-test('a thrown 401, 425 or 429 leaves the key in doubt, unless the program says that it did nothing', async (t) => {
+test('a 401, 425 or 429 leaves the key in doubt, unless the program says that it did nothing', async (t) => {
   captureLog(t)
   for (const status of [401, 425, 429]) {
     const fail = () => { throw Object.assign(new Error('the mail service refused'), { status }) }
@@ -155,7 +155,7 @@ test('a thrown 401, 425 or 429 leaves the key in doubt, unless the program says 
       ['409 outcome_unknown', {}, fail],
       [`${status}`, {}, release, fail],
       [`${status}`, { classify: () => 'no_effect' }, fail],
-      [`${status}`, {}, (req, res) => res.sendStatus(status)]
+      ['409 outcome_unknown', {}, (req, res) => res.sendStatus(status)]
     ]) {
       const [send, key] = [await serve(t, guard.express({ scope, ...options }), ...handlers), createKey()]
       assert.deepEqual([await send(key), await send(key)], [`${status}`, retry])

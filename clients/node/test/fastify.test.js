@@ -49,15 +49,15 @@ test("a handler's success, decline or redirect is stored", async () => {
   }
 })
 
-test('a thrown 429 leaves the key in doubt, and one that is sent releases it', async (t) => {
+test('a 429 leaves the key in doubt, whether it is thrown or sent', async (t) => {
   captureLog(t)
   const error = Object.assign(new Error('the mail service refused'), { statusCode: 429 })
-  for (const [retry, handler] of [
-    ['409', async () => { throw error }],
-    ['409', (request, reply) => { reply.send(error) }],
-    ['429', async (request, reply) => reply.code(429).send({})]
+  for (const handler of [
+    async () => { throw error },
+    (request, reply) => { reply.send(error) },
+    async (request, reply) => reply.code(429).send({})
   ]) {
-    assert.deepEqual(await injectTwice(fastify().post('/', { preHandler: guarded }, handler)), ['429', retry])
+    assert.deepEqual(await injectTwice(fastify().post('/', { preHandler: guarded }, handler)), ['429', '409'])
   }
 })
 

@@ -74,11 +74,11 @@ test('an outer interceptor that fails after a success leaves the key in doubt', 
   }
 })
 
-test("an HttpException's 429 releases the key, but another error's does not", async (t) => {
+test('a thrown 429 leaves the key in doubt, even that of an HttpException', async (t) => {
   captureLog(t)
   const foreign = Object.assign(new Error('the mail service refused'), { statusCode: 429 })
-  for (const [error, retry] of [[new HttpException('later', 429), '429'], [foreign, '409 outcome_unknown']]) {
-    assert.deepEqual(await sendTwice(await serve(t, () => { throw error })), ['429', retry])
+  for (const error of [new HttpException('later', 429), foreign]) {
+    assert.deepEqual(await sendTwice(await serve(t, () => { throw error })), ['429', '409 outcome_unknown'])
   }
 })
 

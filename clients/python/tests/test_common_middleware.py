@@ -17,8 +17,8 @@ sys.path.append(str(Path(sys.prefix, "extra")))  # where install-needs.sh puts t
 BODY = b"order " * 200
 ORIGINS = ["https://first.test", "https://retry.test"]
 # The handler's status, and what the first request and its retry get.
-ENDINGS = [(201, "201", "201 replay"), (303, "303", "303 replay"), (402, "402", "402 replay"), (429, "429", "429")]
-ENDINGS += [(500, "500", "409 outcome_unknown")]
+ENDINGS = [(201, "201", "201 replay"), (303, "303", "303 replay"), (402, "402", "402 replay")]
+ENDINGS += [(429, "429", "409 outcome_unknown"), (500, "500", "409 outcome_unknown")]
 
 
 def start_tracing() -> tuple[Any, Any]:

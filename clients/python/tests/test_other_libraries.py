@@ -107,7 +107,8 @@ class NinjaTest(test_django.ViewCase):
             self.serve_decorated(result, None)
             self.expect("402", "402 replay", writes=1)
         self.serve_decorated(Status(429, {}), None)
-        self.expect("429", "429", writes=2)
+        with self.assertNoLogs("payonce", "ERROR"):
+            self.expect("429", "409 outcome_unknown", writes=1)
 
 
 class PooledBackendTest(test_django.ViewCase):

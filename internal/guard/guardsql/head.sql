@@ -23,7 +23,7 @@
 --             is_distributed, is_held, is_recovering, once, open_request,
 --             open_request_with_note, open_requests, purge, purge_batch, purge_expired,
 --             purge_job, record_claim, record_commit, reference, release, renew,
---             renew_request, require_version, resolve_key, sqlstates, start,
+--             renew_request, require_version, resolve_key, start,
 --             start_in_transaction, stats, store_request, table_pages, version
 -- Audit log:  log_statement = ddl logs nothing of this file, which is one DO statement.
 --             Run it with log_statement = all to log it.

@@ -1,6 +1,6 @@
 package pgtest
 
-// The SQLSTATEs that tests expect. sql/guard/install/sqlstates.sql lists all that payonce's functions raise.
+// The SQLSTATEs that tests expect. sql.States lists all that payonce's functions raise.
 const (
 	InvalidScope        = "IK001"
 	InvalidKey          = "IK002"

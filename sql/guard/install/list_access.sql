@@ -18,7 +18,7 @@ BEGIN
                    'cancel_request', 'open_requests', 'close_requests',
                    'enter_request', 'store_request', 'record_claim', 'complete_request',
                    'purge', 'purge_batch', 'purge_expired', 'purge_job', 'table_pages',
-                   'version', 'require_version', 'check_installation', 'stats', 'count_doubts', 'sqlstates',
+                   'version', 'require_version', 'check_installation', 'stats', 'count_doubts',
                    'detect_loss', 'is_recovering', 'is_distributed', 'open_request_with_note', 'reference',
                    'resolve_key']),
                ('reconciler', ARRAY['next_doubt', 'settle_doubt'], ARRAY['lock_doubt', 'settle_doubt_with_remark'])

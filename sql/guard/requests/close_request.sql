@@ -68,8 +68,8 @@ the response was too large to store. p_result is one of:
   failure    Store the response, such as a decline. The handler''s rows roll back.
   no_effect  Release the key, unless it has recorded effects or an earlier attempt may have done the work.
   unknown    Leave the key in doubt and record that it may have effects.
-  by_status  307, 308, 401, 425 and 429 mean no_effect. 5xx, and 408 unless p_store_408 is set, are errors.
-             Any other status means success below 400 and failure from 400.
+  by_status  307 and 308 are a router''s redirects, and mean no_effect. 401, 425, 429 and 5xx are errors, and so is 408
+             unless p_store_408 is set. Any other status means success below 400 and failure from 400.
 p_transaction is one of:
   open        This call is inside the handler''s transaction. Commit only if the outcome is completed. Otherwise, or if the
               commit fails, roll back and call again with ended.

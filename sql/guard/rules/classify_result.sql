@@ -13,7 +13,10 @@ AS $function$
 BEGIN
     RETURN CASE
         WHEN p_result <> 'by_status' THEN p_result
-        WHEN p_status IN (307, 308, 401, 425, 429) THEN 'no_effect'
+        WHEN p_status IN (307, 308) THEN 'no_effect'
+        -- These ask for a retry, so they cannot be stored. They do not prove that nothing was done, because a handler
+        -- may pass on another service's status after it has charged.
+        WHEN p_status IN (401, 425, 429) THEN 'error'
         WHEN p_status < 400 THEN 'success'
         WHEN p_status < 500 AND (p_status <> 408 OR p_store_408) THEN 'failure'
         ELSE 'error' END;

@@ -68,9 +68,9 @@ func (e ending) classify() string {
 	switch {
 	case e.result != "by_status":
 		return e.result
-	case slices.Contains([]int{307, 308, 401, 425, 429}, e.status):
+	case e.status == 307 || e.status == 308:
 		return "no_effect"
-	case e.status == 408 || e.status >= 500:
+	case slices.Contains([]int{401, 408, 425, 429}, e.status) || e.status >= 500:
 		return "error"
 	case e.status >= 400:
 		return "failure"

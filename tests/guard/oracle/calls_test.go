@@ -88,6 +88,7 @@ var families = [][]string{
 
 // notCompared are the public routines that describe or change the installation, and touch no key.
 var notCompared = []string{
-	"version", "require_version", "sqlstates", "check_installation", "grant_access", "missing_indexes",
+	"sqlstates", // Only the last release has it.
+	"version", "require_version", "check_installation", "grant_access", "missing_indexes",
 	"distribute", "is_distributed", "purge_job", "schedule_purge", "unschedule_purge",
 }

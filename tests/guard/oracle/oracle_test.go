@@ -24,7 +24,14 @@ var (
 func TestMain(m *testing.M) { pgtest.Main(m) }
 
 // intendedChanges are the only differences from the last release, by their reason.
-var intendedChanges = map[string]func(difference) bool{}
+var intendedChanges = map[string]func(difference) bool{
+	"401, 425 and 429 count as a 500 does": func(d difference) bool {
+		return slices.Contains([]string{"finish", "close_request", "store_request"}, d.function) &&
+			slices.Contains([]string{"401", "425", "429"}, d.inputs["status"]) &&
+			slices.Contains([]string{"", null, "by_status"}, d.inputs["result"]) &&
+			d.subject["sqlstate"] == d.oracle["sqlstate"] && d.subject["result.0.outcome"] != "released"
+	},
+}
 
 func TestLastRelease(t *testing.T) {
 	t.Parallel()

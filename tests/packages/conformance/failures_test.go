@@ -268,8 +268,8 @@ func checkLostCommits(t *testing.T, s *target) {
 	require.Equal(t, []string{keys[0], keys[0]}, keys, "the provider can de-duplicate")
 
 	r := newRequest("/recovering")
-	s.psp.respondWith(r.id, 429)
-	s.expect(t, r, "429")
+	s.psp.respondWith(r.id, 503) // The handler releases its key.
+	s.expect(t, r, "503")
 	require.Zero(t, s.countKeys(t, r.id), "the window alone leaves no key in doubt")
 }
 

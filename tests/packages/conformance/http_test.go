@@ -123,11 +123,11 @@ func checkReusedKey(t *testing.T, s *target) {
 func checkStatuses(t *testing.T, s *target) {
 	const doubt = "409 outcome_unknown"
 	retries := map[int]string{
-		307: "307 replay", 308: "308 replay", 401: "201", 425: "201", 429: "201", 503: "201", 403: "403 replay",
-		408: doubt, 500: doubt, 502: doubt,
+		307: "307 replay", 308: "308 replay", 503: "201", 403: "403 replay",
+		401: doubt, 408: doubt, 425: doubt, 429: doubt, 500: doubt, 502: doubt,
 	}
-	if s.isProxy() {
-		retries[500] = "500 replay"
+	if s.isProxy() { // Its service authenticates and limits requests behind it.
+		retries[401], retries[425], retries[429] = "201", "201", "201"
 	}
 	for status, retry := range retries {
 		r, first := newRequest("/charges"), strconv.Itoa(status)

@@ -11,7 +11,7 @@ import (
 )
 
 // lateFailures are the ways in which middleware reports its failed commit. If the handler itself returned one of these
-// statuses, the key would be stored or released, so each shows that the middleware's status is not classified.
+// statuses, most would be stored, so they show that the middleware's status is not classified.
 var lateFailures = []string{"raise", "303", "307", "401", "409", "429", "500", "503"}
 
 // runLateCommits judges apps whose middleware commits after the guarded handler. README.md describes their routes.
@@ -25,6 +25,7 @@ func runLateCommits(t *testing.T, targets ...*target) {
 			}
 			t.Run("recovery", func(t *testing.T) { checkRecoveredLateCommit(t, s) })
 			t.Run("redirect", func(t *testing.T) { checkHandlersRedirect(t, s) })
+			t.Run("rejections", func(t *testing.T) { runRejections(t, s) })
 		})
 }
 

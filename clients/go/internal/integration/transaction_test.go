@@ -152,6 +152,7 @@ func TestLateHoldFails(t *testing.T) {
 	var claim *guard.Claim
 	f.expect(f.wrap(func(w http.ResponseWriter, r *http.Request) {
 		claim = guard.Of(r)
+		claim.Release()
 		w.WriteHeader(http.StatusTooManyRequests)
 	}, guard.JoinDB(f.db)), 0, "429")
 	tx := must(f.db.BeginTx(t.Context(), nil))

@@ -4,6 +4,7 @@ import json
 import uuid
 from collections.abc import Sequence
 from contextvars import ContextVar
+from functools import cache
 from typing import get_args
 
 from .._core import switch
@@ -22,8 +23,15 @@ from .row import claim_apart
 from .transaction import Ending, Transaction
 
 _ERROR = Response(500, {}, b"")
+_REJECTIONS = (401, 425, 429)
+"""The statuses that are typical of a rate limiter or a login check."""
 enclosing: ContextVar["Attempt | None"] = ContextVar("payonce_enclosing", default=None)
 """The attempt whose transaction the running handler or job is using, if any."""
+
+
+@cache  # so that it logs once
+def _explain_rejection() -> None:
+    log.warning(CONTRACT["messages"]["not_released"])
 
 
 class Attempt:
@@ -42,6 +50,10 @@ class Attempt:
         self.raised = self.is_open = False
         self.returned: tuple[int, str | None] = (500, None)
         """The status and Location of what the handler has returned, as far as they are known."""
+        self.may_have_lost_rows = False
+        """True if other code replaced the handler's success, which is how a failed commit is reported."""
+        self.outcome = ""
+        """What the guard's SQL made of a response that was recorded outside the transaction, such as "completed"."""
         self.omits_body = False
         """If true, the key is completed without storing the body, as for a response over the size limit."""
         self._options, self.handler_name, self._accept_encoding = options, handler_name, ""
@@ -51,6 +63,19 @@ class Attempt:
         if self.transaction and is_in_loop() and self.transaction.is_blocking():
             return await run_in_thread(drive, step)
         return await step
+
+    @property
+    def recovers(self) -> bool:
+        return self._options.recovers
+
+    @property
+    def has_succeeded(self) -> bool:
+        """True if the handler returned a status below 400, whatever became of that response."""
+        return self.returned[0] < 400
+
+    @property
+    def has_lost_key(self) -> bool:
+        return self.claim._lost or self.outcome in ("replay", "conflict", "other_schema")
 
     def count_places(self) -> int | None:
         return self.transaction.count_places() if self.transaction else None
@@ -252,8 +277,10 @@ class Attempt:
             stored = self._describe(response, result, state)
             is_plain_success = not self.transaction and state == "none" and result == "success"
             if is_plain_success and (await self._held.close(self._held.build_success(stored), None))[0] == "completed":
+                self.outcome = "completed"
                 return None
             row = await self._held.close(self._held.build_close(stored), commit_here)
+            self.outcome = row[0]
         except Exception as error:
             # Log no traceback, because error trackers record its local variables, which include the response.
             log.error("could not record a response; its idempotency key may be in doubt: %r", getattr(error, "orig", None) or error)
@@ -263,6 +290,8 @@ class Attempt:
             await self._held.release()
         if row[0] == "abandoned" or (row[0] == "failed" and key.is_recoverable):
             key.report_doubt("its attempt ended without a final response")
+        if row[0] == "abandoned" and result == "by_status" and response.status in _REJECTIONS:
+            _explain_rejection()
         is_overtaken = row[0] == "replay" and self.transaction and state == "ended"
         if is_overtaken and (self.claim._lost or result == "success"):
             message = CONTRACT["messages"]["discarded"]

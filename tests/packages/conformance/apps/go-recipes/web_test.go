@@ -165,7 +165,7 @@ type serviceError int
 func (e serviceError) Error() string   { return "the mail service refused" }
 func (e serviceError) StatusCode() int { return int(e) }
 
-func TestEcho5ReleasesKeysOnlyForItsOwnErrors(t *testing.T) {
+func TestNoErrorOfEcho5ReleasesAKey(t *testing.T) {
 	p := newProject(t)
 	must(p.db.ExecContext(t.Context(), must(guard.SQL("guard"))))
 	g := must(guard.New(t.Context(), p.url))
@@ -178,10 +178,10 @@ func TestEcho5ReleasesKeysOnlyForItsOwnErrors(t *testing.T) {
 		"foreign-401": {serviceError(401), []int{401, 409, 1}},
 		"foreign-429": {errors.Join(serviceError(429)), []int{429, 409, 1}},
 		"decline":     {serviceError(402), []int{402, 402, 1}},
-		"own-401":     {echo.ErrUnauthorized, []int{401, 401, 2}},
-		"own-425":     {echo.NewHTTPError(425, "later"), []int{425, 425, 2}},
-		"own-429":     {echo.ErrTooManyRequests, []int{429, 429, 2}},
-		"wrapped":     {echo.ErrTooManyRequests.Wrap(serviceError(429)), []int{429, 429, 2}},
+		"own-401":     {echo.ErrUnauthorized, []int{401, 409, 1}},
+		"own-425":     {echo.NewHTTPError(425, "later"), []int{425, 409, 1}},
+		"own-429":     {echo.ErrTooManyRequests, []int{429, 409, 1}},
+		"wrapped":     {echo.ErrTooManyRequests.Wrap(serviceError(429)), []int{429, 409, 1}},
 	} {
 		e, runs := echo.New(), 0
 		e.Use(guardecho5.StoreResponses, guardecho5.Middleware(g, func(*echo.Context) string { return "alice" }))

@@ -8,7 +8,20 @@ const { Pool } = require('pg')
 const { DATABASE_URL: connectionString, FRAMEWORK, PORT, PROVIDER } = process.env
 const pool = new Pool({ connectionString })
 const guard = new Guard({ settingsFrom: pool, claimTimeout: Number(process.env.CLAIM_TIMEOUT) })
-const ROUTES = Object.entries({ late: { scope: 'shop' }, 'late-recovers': { scope: 'shop', recovers: true } })
+const ROUTES = Object.entries({
+  late: { scope: 'shop' },
+  'late-recovers': { scope: 'shop', recovers: true },
+  'late-joined': { scope: 'shop', recovers: true, transaction: pool }
+})
+
+/**
+ * Returns the status in the header Rejection, if that header begins with the word.
+ * @type {(req: import('node:http').IncomingMessage, word: string) => number | undefined}
+ */
+function readRejection ({ headers }, word) {
+  const [given, status] = headers.rejection?.split(' ') ?? []
+  return given === word ? Number(status) : undefined
+}
 
 /** @param {import('node:http').IncomingMessage} req */
 async function begin (req) {
@@ -33,11 +46,25 @@ async function commit (req, status) {
   }
 }
 
-/** @type {(req: import('node:http').IncomingMessage, order: string) => Promise<void>} */
-async function buy ({ claim, db }, order) {
+/** @type {(statusCode: number) => Error} */
+const createUpstreamError = (statusCode) => Object.assign(new Error('the mail service refused'), { statusCode })
+
+/**
+ * Charges and inserts the order. It returns a status if the request is rejected.
+ * @param {import('node:http').IncomingMessage} req @param {string} order
+ * @returns {Promise<number | undefined>}
+ */
+async function buy (req, order, createError = createUpstreamError) {
+  const { claim } = req
+  if (readRejection(req, 'release')) {
+    claim.release()
+    return readRejection(req, 'release')
+  }
   const url = `http://${PROVIDER}/${order}`
   if (!claim.recovered || (await fetch(url)).status === 404) await fetch(url, { method: 'POST' })
-  await db.query('INSERT INTO orders VALUES ($1)', [order])
+  await (req.url === '/late-joined' ? claim.tx : req.db).query('INSERT INTO orders VALUES ($1)', [order])
+  if (readRejection(req, 'throw')) throw createError(readRejection(req, 'throw'))
+  return readRejection(req, 'respond')
 }
 
 function serveExpress () {
@@ -53,8 +80,10 @@ function serveExpress () {
     next()
   })
   for (const [name, options] of ROUTES) {
-    app.post(`/${name}`, guard.express(options), async (req, res) => {
-      await buy(req, req.body.order_id)
+    const limit = (req, res, next) => readRejection(req, 'limit') ? res.sendStatus(readRejection(req, 'limit')) : next()
+    app.post(`/${name}`, limit, guard.express(options), async (req, res) => {
+      const rejection = await buy(req, req.body.order_id)
+      if (rejection) return res.sendStatus(rejection)
       return req.body.redirect ? res.redirect(req.body.redirect, '/thanks') : res.status(201).json(req.body)
     })
   }
@@ -70,8 +99,13 @@ function serveFastify () {
     const guarded = ({ raw, originalUrl, body }, reply, done) => {
       middleware(Object.assign(raw, { originalUrl, body }), reply.raw, done)
     }
-    app.post(`/${name}`, { preHandler: [guarded, (request) => begin(request.raw)] }, async ({ raw, body }, reply) => {
-      await buy(raw, body.order_id)
+    const limit = async ({ raw }) => {
+      if (readRejection(raw, 'limit')) throw createUpstreamError(readRejection(raw, 'limit'))
+    }
+    const preHandler = [limit, guarded, (request) => begin(request.raw)]
+    app.post(`/${name}`, { preHandler }, async ({ raw, body }, reply) => {
+      const rejection = await buy(raw, body.order_id)
+      if (rejection) return reply.code(rejection).send({})
       return body.redirect ? reply.redirect('/thanks', body.redirect) : reply.code(201).send(body)
     })
   }
@@ -86,8 +120,9 @@ async function serveNest () {
   const controllers = ROUTES.map(([name, options]) => {
     class Orders {
       async create (req) {
-        await buy(req, req.body.order_id)
-        if (req.body.redirect) req.res.status(req.body.redirect).location('/thanks')
+        const rejection = await buy(req, req.body.order_id, (status) => new HttpException('later', status))
+        if (rejection) req.res.status(rejection)
+        else if (req.body.redirect) req.res.status(req.body.redirect).location('/thanks')
         return req.body
       }
     }
@@ -99,11 +134,21 @@ async function serveNest () {
   })
   const root = Reflect.decorate([Module({ controllers, providers: [{ provide: Guard, useValue: guard }] })], class {})
   const app = await NestFactory.create(root, { logger: ['error'] })
+  app.useGlobalGuards({
+    canActivate (context) {
+      const status = readRejection(context.switchToHttp().getRequest(), 'limit')
+      if (status) throw new HttpException('later', status)
+      return true
+    }
+  })
   app.useGlobalInterceptors({
     intercept: (context, next) => defer(async () => {
       const req = context.switchToHttp().getRequest()
       await begin(req)
-      const result = await lastValueFrom(next.handle())
+      const result = await lastValueFrom(next.handle()).catch(async (error) => {
+        await commit(req, 500)
+        throw error
+      })
       const status = await commit(req, req.res.statusCode)
       if (status) throw new HttpException('the commit failed', status)
       return result

@@ -2,11 +2,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 	"github.com/jackc/pgx/v5"
@@ -24,7 +26,9 @@ import (
 
 var (
 	g, pool = shop.NewGuard(), shop.NewPool()
-	routes  = map[string][]guard.Option{"/late": nil, "/late-recovers": {guard.Recovers()}}
+	routes  = map[string][]guard.Option{
+		"/late": nil, "/late-recovers": {guard.Recovers()}, "/late-joined": {guard.Recovers(), guard.JoinPool(pool)},
+	}
 )
 
 type txKey struct{}
@@ -60,7 +64,28 @@ func callProvider(ctx context.Context, method, id string) int {
 	return response.StatusCode
 }
 
-func purchase(w http.ResponseWriter, r *http.Request) {
+// readRejection returns the status in the header Rejection if that header begins with the word, and otherwise 0.
+func readRejection(r *http.Request, word string) int {
+	status, _ := strconv.Atoi(strings.TrimPrefix(r.Header.Get("Rejection"), word+" "))
+	return status
+}
+
+func limit(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if status := readRejection(r, "limit"); status != 0 {
+			w.WriteHeader(status)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// purchase responds, or returns a status that the caller must report as its framework's error.
+func purchase(w http.ResponseWriter, r *http.Request) (failure int) {
+	if status := readRejection(r, "release"); status != 0 {
+		guard.Of(r).Release()
+		return status
+	}
 	var order struct {
 		ID       string `json:"order_id"`
 		Redirect int    `json:"redirect"`
@@ -70,21 +95,33 @@ func purchase(w http.ResponseWriter, r *http.Request) {
 	if !guard.Of(r).Recovered || callProvider(ctx, http.MethodGet, order.ID) == http.StatusNotFound {
 		callProvider(ctx, http.MethodPost, order.ID)
 	}
-	_, err := ctx.Value(txKey{}).(pgx.Tx).Exec(ctx, "INSERT INTO orders (order_id) VALUES ($1)", order.ID)
+	tx := cmp.Or(guard.Of(r).Tx, ctx.Value(txKey{}).(pgx.Tx))
+	_, err := tx.Exec(ctx, "INSERT INTO orders (order_id) VALUES ($1)", order.ID)
 	check(err)
-	if order.Redirect != 0 {
+	switch {
+	case readRejection(r, "throw") != 0:
+		return readRejection(r, "throw")
+	case readRejection(r, "respond") != 0:
+		w.WriteHeader(readRejection(r, "respond"))
+	case order.Redirect != 0:
 		http.Redirect(w, r, "/thanks", order.Redirect)
-		return
+	default:
+		w.Header().Set("Content-Type", "application/json")
+		w.WriteHeader(http.StatusCreated)
+		check(json.NewEncoder(w).Encode(order))
 	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(http.StatusCreated)
-	check(json.NewEncoder(w).Encode(order))
+	return 0
 }
 
 func newMux() http.Handler {
 	mux := http.NewServeMux()
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if failure := purchase(w, r); failure != 0 {
+			http.Error(w, "later", failure)
+		}
+	})
 	for path, options := range routes {
-		mux.Handle(path, g.Middleware(shop.ReadToken, options...)(http.HandlerFunc(purchase)))
+		mux.Handle(path, limit(g.Middleware(shop.ReadToken, options...)(handler)))
 	}
 	return guard.StoreResponses(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
@@ -118,7 +155,15 @@ func newGin(record ...gin.HandlerFunc) http.Handler {
 	})
 	for path, options := range routes {
 		scope := func(c *gin.Context) string { return shop.ReadToken(c.Request) }
-		router.POST(path, guardgin.Middleware(g, scope, options...), gin.WrapF(purchase))
+		router.POST(path, func(c *gin.Context) {
+			if status := readRejection(c.Request, "limit"); status != 0 {
+				c.AbortWithStatus(status)
+			}
+		}, guardgin.Middleware(g, scope, options...), func(c *gin.Context) {
+			if failure := purchase(c.Writer, c.Request); failure != 0 {
+				_ = c.AbortWithError(failure, shop.Interrupted(failure))
+			}
+		})
 	}
 	return router
 }
@@ -140,7 +185,12 @@ func newEcho4() http.Handler {
 	})
 	for path, options := range routes {
 		scope := func(c echo4.Context) string { return shop.ReadToken(c.Request()) }
-		e.POST(path, echo4.WrapHandler(http.HandlerFunc(purchase)), guardecho.Middleware(g, scope, options...))
+		e.POST(path, func(c echo4.Context) error {
+			if failure := purchase(c.Response(), c.Request()); failure != 0 {
+				return echo4.NewHTTPError(failure, "later")
+			}
+			return nil
+		}, echo4.WrapMiddleware(limit), guardecho.Middleware(g, scope, options...))
 	}
 	return e
 }
@@ -162,7 +212,12 @@ func newEcho5() http.Handler {
 	})
 	for path, options := range routes {
 		scope := func(c *echo5.Context) string { return shop.ReadToken(c.Request()) }
-		e.POST(path, echo5.WrapHandler(http.HandlerFunc(purchase)), guardecho5.Middleware(g, scope, options...))
+		e.POST(path, func(c *echo5.Context) error {
+			if failure := purchase(c.Response(), c.Request()); failure != 0 {
+				return echo5.NewHTTPError(failure, "later")
+			}
+			return nil
+		}, echo5.WrapMiddleware(limit), guardecho5.Middleware(g, scope, options...))
 	}
 	return e
 }

@@ -3,10 +3,14 @@ package io.github.payonce.guard;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.logging.Level;
 
 /** One attempt to run a request or a job. This class manages the transaction, and a subclass claims the key. */
 abstract class Attempt {
+    /** Whether the log has said why a rejection leaves its key in doubt. */
+    private static final AtomicBoolean HAS_EXPLAINED = new AtomicBoolean();
+
     final Guard guard;
     final Route route;
     final Transaction transaction;
@@ -30,6 +34,11 @@ abstract class Attempt {
     record Ending(int status, String headers, byte[] body, Result result) {
         boolean mayCommit() {
             return result == null ? status < 400 : result == Result.SUCCESS;
+        }
+
+        /** Returns whether the status decides, and is typical of a rate limiter or a login check. */
+        boolean isRejection() {
+            return result == null && (status == 401 || status == 425 || status == 429);
         }
 
         String formatResult() {
@@ -99,6 +108,9 @@ abstract class Attempt {
                 logDoubt(claim.downstreamKey, unused
                     ? "a handler failed and never used the guard's transaction; it may have written elsewhere"
                     : "an attempt ended without a final result");
+            }
+            if (row.outcome().equals("abandoned") && ending.isRejection() && !HAS_EXPLAINED.getAndSet(true)) {
+                Guard.LOG.warning(Contract.NOT_RELEASED_MESSAGE);
             }
             boolean isOvertaken = transaction != null && row.outcome().equals("replay");
             if (isOvertaken && (claim.lost || ending.mayCommit() && !unused)) {

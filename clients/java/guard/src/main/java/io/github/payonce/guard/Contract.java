@@ -8,8 +8,8 @@ import java.util.regex.Pattern;
 public final class Contract {
     static final String CANCEL = "SELECT * FROM guard.cancel_request(?, ?, ?)";
     static final String CHECK = "SELECT * FROM guard.check_installation()";
-    static final String CLAIM = "SELECT * FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(19), ?, ?, ?, ?, ?)";
-    static final String CLAIM_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(19), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''), ?)";
+    static final String CLAIM = "SELECT * FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(20), ?, ?, ?, ?, ?)";
+    static final String CLAIM_HERE = "SELECT *, coalesce(pg_catalog.current_schema()::text, '') AS schema, pg_catalog.current_setting('synchronous_standby_names') <> '' AS confirm FROM guard.open_request_with_note(?, ?, ?, ?, ?, ?, ? = guard.require_version(20), ?, ?, ?, coalesce(pg_catalog.current_schema()::text, ''), ?)";
     static final String CLOSE_HERE = "SELECT * FROM (SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) OFFSET 0) AS closed";
     static final String CLOSE_REQUEST = "SELECT * FROM guard.close_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     static final String COMPLETE = "SELECT guard.complete_request(?, ?, ?::text::bigint, ?, ?::text::jsonb, ?, ?) AS outcome";
@@ -34,13 +34,14 @@ public final class Contract {
     static final String STORE = "SELECT * FROM guard.store_request(?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)";
     static final String UNSEAL = "CLOSE payonce_transaction";
     static final String VERSION = "SELECT guard.version() AS version";
-    static final int GUARD_VERSION = 19;
+    static final int GUARD_VERSION = 20;
     static final String CONTRADICTED_MESSAGE = "the verdict Unpaid contradicts a stored success or an earlier verdict Paid; the look-up probably uses another identifier than the handler sent, and then misses every charge";
     static final String DISCARDED_MESSAGE = "a handler's rows were rolled back, because a verdict or another attempt finished its key first; the client gets the stored response";
     static final String JOB_UNPAID_MESSAGE = "the verdict Unpaid is now a job's result; the next run returns that result normally although nothing was sent, so the caller must check it, and use a new key to send again";
     static final String NO_ACCESS_MESSAGE = "the guard's owner gives a role access with: SELECT {schema}.grant_access('ROLE')";
     static final String NO_SQL_MESSAGE = "the schema {schema} does not have the guard's SQL, and this package needs version {needed}; run the package's install command, or add a migration that runs its SQL";
     static final String NOT_POSTGRESQL_MESSAGE = "the guard needs PostgreSQL, but the database is {database}; in tests, turn on the stand-in of the package's testing module";
+    static final String NOT_RELEASED_MESSAGE = "the statuses 401, 425 and 429 do not release a key whose handler has started; put rate limits and authentication before the guard, or release the claim in a handler that has done nothing";
     static final String OLD_SQL_MESSAGE = "the schema {schema} has version {installed} of the guard's SQL, and this package needs version {needed}; run the package's install command, or add a new migration that runs its SQL";
     static final String OTHER_SCHEMA_MESSAGE = "a key was refused because it was first used under another database schema (current_schema()); if each tenant has its own schema, add the tenant to the route's scope";
     static final String OVERDUE_UNKNOWN_MESSAGE = "could not look for keys that are overdue for reconciling";

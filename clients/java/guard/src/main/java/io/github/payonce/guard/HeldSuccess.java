@@ -9,7 +9,7 @@ import java.util.Objects;
 
 /** A handler's success on its way to {@link StoreResponses}. Its key stays claimed until then. */
 final class HeldSuccess {
-    /** The status that replaces a success is never classified, because a 401 or a 429 would release the key. */
+    /** The status that replaces a success is never classified, because a 402 would be stored as a decline. */
     private static final Attempt.Ending LOST = new Attempt.Ending(500, "{}", new byte[0], Result.UNKNOWN);
 
     private final Exchange exchange;
