@@ -303,10 +303,10 @@ class RedirectTest(MiddlewareCase):
             self.app.post("/", **options)(self.guard.route(scope="shop")(handler))
             await self.expect(str(status), f"{status} replay")
 
-    async def test_statuses_that_deny_any_effect_release_the_key(self) -> None:
+    async def test_no_status_releases_the_key(self) -> None:
         for status in (401, 425, 429):
             await self.serve(commit, result=Response(status_code=status))
-            await self.expect(str(status), str(status), writes=2)
+            await self.expect(str(status), IN_DOUBT, writes=1)
 
     async def test_slash_redirect_ends_in_one_run(self) -> None:
         app, runs = self.app, []
@@ -396,7 +396,8 @@ class TimeoutTest(MiddlewareCase):
         names["asyncio"] = SimpleNamespace(wait_for=wait_for)
 
         @self.route(**options)
-        def order(request: Request, claim: payonce.Claim) -> None:
+        def order(request: Request, claim: payonce.Claim, tasks: BackgroundTasks) -> None:
+            tasks.add_task(self.mails.append, claim.recovered)
             if not claim.recovered:
                 self.charges += 1
                 is_running.set()
@@ -414,7 +415,7 @@ class TimeoutTest(MiddlewareCase):
         for options in ({}, {"recovers": True}, {"transaction": JOINED}):
             await self.outlast_timeout(read_example("def limit_time"), **options)
             await self.expect("201 replay", writes=1)
-            self.assertEqual(self.charges, 1)
+            self.assertEqual((self.charges, self.mails), (1, [False]))
 
     async def test_timeout_without_the_marker_charges_once(self) -> None:
         recipe = read_example("def limit_time").replace("app.add_middleware(payonce.StoreResponses)", "")
@@ -423,7 +424,7 @@ class TimeoutTest(MiddlewareCase):
                 await self.outlast_timeout(recipe, recovers=recovers)
             self.assertIn("put StoreResponses inside that middleware", "".join(logs.output))
             await self.expect(retry, writes=1)
-            self.assertEqual(self.charges, 1)
+            self.assertEqual((self.charges, self.mails), (1, [recovers]), "the last run's task is the only one")
 
     async def end_session_between(self, first: list[Step], end: str, later: list[Step], **options: Any) -> None:
         """Middleware ends the first request's session between the handler's steps, and sends 504 after the handler."""

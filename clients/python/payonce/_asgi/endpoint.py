@@ -177,7 +177,8 @@ class Endpoint:
         if isinstance(result, Response) and result.background not in (None, tasks):
             tasks.tasks, result.background = [result.background], None
         if tasks.tasks:
-            exchange.tasks = PostponedTasks(tasks.tasks, await run_in_loop(list_uploads(request)))
+            uploads = await run_in_loop(list_uploads(request))
+            exchange.tasks = PostponedTasks(tasks.tasks, uploads, attempt, self._name)
             tasks.tasks = []
             self._warn_about_tasks(getattr(request.scope.get("route"), "dependant", None))
         return result

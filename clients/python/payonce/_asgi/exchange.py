@@ -221,21 +221,29 @@ class Exchange:
         try:
             await self._serve(app, gate)
         except Exception:
-            # A dependency failed to close, but the handler's work has committed.
-            if self._has_sent_response:
+            # The handler's work has committed. Then a dependency failed to close, or the client was gone.
+            if self._has_sent_response or (self._passage and self._passage.has_failed_outside):
                 await self._run_tasks()
             raise
         else:
             await self._run_tasks()
         finally:
             if self.tasks:
-                self.tasks.close_uploads()
+                self.tasks.close()
                 self.tasks = None  # their arguments may lead back to this exchange
 
     async def _run_tasks(self) -> None:
-        """Does not wait until the response is stored, because middleware may hold it until the tasks have run."""
-        if self.tasks and not (self._is_replaced or (self._passage and self._passage.has_failed)):  # rows may be lost
-            await self.tasks.run()
+        """Never waits until the response is stored, because middleware may hold it until this app has returned.
+
+        Tasks that need a stored success are instead left to the marker.
+        """
+        if not self.tasks or self._is_replaced:
+            return
+        tasks, self.tasks = self.tasks, None
+        if tasks.needs_stored_success and self._passage and not self._passage.is_shut:
+            self._passage.last_steps.append(tasks.run)
+        else:
+            await tasks.run()
 
     async def _serve(self, app: ASGIApp, gate: asyncio.Semaphore | None) -> None:
         """Runs the app. The response is normally held back until the app returns, because a dependency or middleware may still commit."""
@@ -339,13 +347,19 @@ class Exchange:
         start, body = self._held[0], b"".join([part.get("body", b"") for part in self._held])
         start["headers"] = list(start.get("headers", ()))
         response = http.Response(int(start["status"]), _decode_headers(start["headers"]), body)
+        attempt = self.attempt
+        has_transaction = bool(attempt and attempt.transaction)
+        if attempt and attempt.has_succeeded and not http.is_same_ending(*attempt.returned, response):
+            # A dependency may have failed to close. The route's own transaction still commits with a redirect.
+            attempt.may_have_lost_rows = response.status >= 400 or not has_transaction
         if other := await self._finish(response):
-            self._is_replaced = True
+            self._is_replaced = has_transaction or not (attempt and attempt.has_succeeded)
             await other(self._scope, self._receive, send)
         else:
-            self._has_sent_response = True
+            self._has_sent_response = has_transaction  # otherwise middleware may still commit in send, and fail
             await send({"type": "http.response.start", "status": start["status"], "headers": start["headers"]})
             await send({"type": "http.response.body", "body": body})
+            self._has_sent_response = True
 
 
 def find_exchanges(scope: Scope) -> dict[object, Exchange]:

@@ -1,6 +1,7 @@
 """The point in an ASGI app's middleware at which successes are stored."""
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
 from typing import Any
 
@@ -19,6 +20,10 @@ class Passage(Departure):
     def __init__(self, scope: Scope, receive: Receive, send: Send) -> None:
         super().__init__()
         self.is_claimed = self._is_replaced = False
+        self.has_failed_outside = False
+        """True if a message had passed the marker when sending it failed, as it may after a disconnect."""
+        self.last_steps: list[Callable[[], Awaitable[None]]] = []
+        """What runs once the app inside the marker has ended, and its attempts have ended too."""
         self.has_body: bool = bool((outer := find_passage(scope)) and outer.has_body)  # even without Content-Length
         self._scope, self._receive, self._send, self._has_passed = scope, receive, send, asyncio.Event()
 
@@ -30,11 +35,16 @@ class Passage(Departure):
         return message
 
     async def send(self, message: Message) -> None:
-        if message["type"] == "http.response.start" and (other := await self.settle(message)):
-            self._is_replaced = True
-            await other(self._scope, self._receive, self._send)
-        if not self._is_replaced:
-            await self._send(message)
+        other = await self.settle(message) if message["type"] == "http.response.start" else None
+        try:
+            if other:
+                self._is_replaced = True
+                await other(self._scope, self._receive, self._send)
+            if not self._is_replaced:
+                await self._send(message)
+        except Exception:
+            self.has_failed_outside = True
+            raise
 
     async def settle(self, start: Message) -> Any:
         """Calls leave with the message that starts a response, which is empty if none will pass."""
@@ -71,6 +81,8 @@ class StoreResponses:
             scope[_NAME] = outer  # this also ends a reference cycle
             passage.shut()
             await passage.settle({})
+            while passage.last_steps:
+                await passage.last_steps.pop()()
 
 
 class OutermostMarker(StoreResponses):

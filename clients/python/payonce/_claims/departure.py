@@ -10,6 +10,7 @@ from .attempt import Attempt
 
 Present = Callable[[Response], Any]
 """Turns a response of the guard into the framework's, to be sent instead of the handler's."""
+_TIMEOUTS = (408, 504)
 _FAILED = (
     "%s succeeded, but its response did not leave the application, so its key is in doubt; if the cause is middleware"
     " that commits nothing, such as a timeout, put StoreResponses inside that middleware"
@@ -20,10 +21,8 @@ class Departure:
     """One request's way from its guarded handler to the marker StoreResponses."""
 
     def __init__(self) -> None:
-        self.has_failed = False
-        """True if a success was held, and will not be stored."""
         self._held: list[tuple[Attempt, Response, Present]] = []
-        self._has_left = self._is_shut = False
+        self.is_shut = False
 
     async def finish(self, attempt: Attempt, given: Response | None, present: Present) -> Any:
         """Ends the attempt, or holds its success if it has no transaction. Returns what to send instead, if any."""
@@ -31,28 +30,27 @@ class Departure:
         if result != "success" or attempt.transaction or not attempt.key:
             return (other := await attempt.end(response, result)) and present(other)
         self._held.append((attempt, response, present))
-        self.has_failed |= self._has_left  # the handler has outlasted a timeout
-        return await self.leave() if self._is_shut else None
+        return await self.leave() if self.is_shut else None
 
     async def leave(self, status: int | None = None, headers: Iterable[tuple[str, str]] = ()) -> Any:
         """Ends the held attempts, given the response that passes the marker. Returns what to send instead, if any."""
-        self._has_left, replacement, sent = True, None, None
+        replacement = sent = None
         while held := self._take():
             attempt, response, present = held
             sent = sent or Response(status or 500, join_headers(headers), b"")
             is_kept = status and is_same_ending(response.status, response.headers.get("location"), sent)
             if not is_kept or attempt.claim.abandoned:
-                self.has_failed = True  # the status is not classified, because a 429 would release the key
+                attempt.may_have_lost_rows = not is_kept and status not in (None, *_TIMEOUTS)
                 log.error(_FAILED, attempt.handler_name)
-                await attempt.end(Response(500, {}, b""), "unknown")
+                await attempt.end(Response(500, {}, b""), "unknown")  # a 402 would be stored as a decline
             elif other := await attempt.end(response, "success"):
                 other.headers |= {key.title(): sent.headers[key] for key in sent.headers if "access-control-" in key}
-                self.has_failed, replacement = True, present(other)
+                replacement = present(other)
         return replacement
 
     def shut(self) -> bool:
         """Notes that the application inside the marker has ended. Reports whether leave has an attempt to end."""
-        self._is_shut = True
+        self.is_shut = True
         return bool(self._held)
 
     def _take(self) -> tuple[Attempt, Response, Present] | None:
