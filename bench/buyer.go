@@ -8,8 +8,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -45,7 +45,7 @@ func chooseBuyer(number int) buyer {
 // buy runs one buyer's purchase, from the order to the payment. A buyer who is rejected does not try again.
 func (w *sale) buy(ctx context.Context, t *trial, b buyer, arrival time.Time) error {
 	t.record(arrived, arrival)
-	orderID, expiry := uuid.NewString(), arrival.Add(time.Hour)
+	orderID, expiry := uuid.New().String(), arrival.Add(time.Hour)
 	if b.leavesOrder {
 		expiry = time.Now().Add(abandonedLifetime)
 		w.await(webhook{"order_closed", orderID}, t, closedOrder, expiry)

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/payonce/payonce/bench/internal/load"
@@ -158,7 +158,7 @@ func (a *runningApp) newOperation(route string) *load.Op {
 	h := a.findClient(route)
 	replays := route != routeUnguarded
 	return load.NewOp(nameOperation(a.Name, a.version.prefix+route), func(ctx context.Context, _ int, number int64) error {
-		key := uuid.NewString()
+		key := uuid.New().String()
 		first, err := h.post(ctx, "/"+route, key, body(key, 1000))
 		if err := first.expect(err, http.StatusCreated, "", nil); err != nil || !replays || number > 1 {
 			return err

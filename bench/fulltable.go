@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"os"
 	"sync/atomic"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -161,7 +161,7 @@ func (t fullTable) measureWAL(ctx context.Context, s *suite.Suite) error {
 		prepare        []string
 		work           func(context.Context) error
 	}{
-		{figureWALRequest, columnRandom, t.requests, []string{vacuumTable}, t.sendRequests(uuid.NewRandom)},
+		{figureWALRequest, columnRandom, t.requests, []string{vacuumTable}, t.sendRequests(uuid.NewV4)},
 		{figureWALPurge, "", t.requests, nil, t.purge},
 		{figureWALTable, "", t.requests, nil, run(vacuumTable)},
 		{figureWALRequest, columnOrdered, t.requests, nil, t.sendRequests(uuid.NewV7)},
@@ -220,7 +220,7 @@ func (t fullTable) countWAL(ctx context.Context, prepare []string, work func(con
 }
 
 // sendRequests returns work that claims and completes new keys, with a commit for each call.
-func (t fullTable) sendRequests(newKey func() (uuid.UUID, error)) func(context.Context) error {
+func (t fullTable) sendRequests(newKey func() uuid.UUID) func(context.Context) error {
 	return func(ctx context.Context) error {
 		pool, err := t.db.Pool(ctx, walClients)
 		if err != nil {
@@ -233,7 +233,7 @@ func (t fullTable) sendRequests(newKey func() (uuid.UUID, error)) func(context.C
 			clients.Go(func() error {
 				for sent.Add(1) <= t.requests {
 					request := guardops.NewRequest()
-					request.Scope, request.Key = appScope, uuid.Must(newKey()).String()
+					request.Scope, request.Key = appScope, newKey().String()
 					if err := guardops.Serve(ctx, guardops.Direct(pool), request); err != nil {
 						return err
 					}

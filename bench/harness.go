@@ -7,8 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/payonce/payonce/bench/internal/load"
 	"github.com/payonce/payonce/internal/rig/apiclient"
@@ -28,7 +27,7 @@ func newHarness(address string) *harness {
 // postNew returns a call that posts a new order and expects 201. The order ID is also the idempotency key.
 func (h *harness) postNew(path string, encode func(orderID string, amount int) []byte) load.Call {
 	return func(ctx context.Context, _ int, _ int64) error {
-		key := uuid.NewString()
+		key := uuid.New().String()
 		got, err := h.post(ctx, path, key, encode(key, 1000))
 		return got.expect(err, http.StatusCreated, "", nil)
 	}

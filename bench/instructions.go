@@ -2,11 +2,12 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"golang.org/x/sync/errgroup"
 
@@ -133,7 +134,7 @@ func countWorkloads(
 			count, err = counter.Count(ctx, pool, func() error {
 				for i := range countedRequests {
 					// The keys are spread like random ones, but the same in every run.
-					if err := send(w, ctx, pool, uuid.NewSHA1(uuid.Nil, fmt.Append(nil, keysOf, pass, i))); err != nil {
+					if err := send(w, ctx, pool, deriveKey(keysOf, pass, i)); err != nil {
 						return fmt.Errorf("%s in %s: %w", w.Name, db.Name, err)
 					}
 				}
@@ -178,4 +179,10 @@ func compareInstructions(stored runs, result *report.Result) (failures error) {
 		}
 	}
 	return failures
+}
+
+// deriveKey returns the same key for the same values, so that every run fills the indexes alike.
+func deriveKey(values ...any) uuid.UUID {
+	hash := sha256.Sum256(fmt.Append(nil, values...))
+	return uuid.UUID(hash[:16])
 }

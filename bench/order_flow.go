@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -134,7 +133,7 @@ func (f *orderFlow) nameOrders(n int) []flowOrder {
 	orders := make([]flowOrder, n)
 	for i := range orders {
 		f.orders++
-		orders[i].id = uuid.NewSHA1(uuid.Nil, fmt.Append(nil, f.orders)).String()
+		orders[i].id = deriveKey(f.orders).String()
 	}
 	return orders
 }

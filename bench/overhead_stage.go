@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -107,7 +107,7 @@ func listProbes(conn *pgx.Conn) []*load.Op {
 	return []*load.Op{
 		newPing(opEmptyStatement, conn),
 		load.NewOp(opCommittedRow, func(ctx context.Context, _ int, _ int64) error {
-			_, err := conn.Exec(ctx, "INSERT INTO probes VALUES ($1)", uuid.NewString())
+			_, err := conn.Exec(ctx, "INSERT INTO probes VALUES ($1)", uuid.New().String())
 			return err
 		}),
 	}

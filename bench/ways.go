@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"uuid"
 
-	"github.com/google/uuid"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -130,7 +130,7 @@ func (u usage) prepareReplay(ctx context.Context, h *harness) (*load.Op, error) 
 
 // prepareReplay completes a key and returns the operation that repeats its request.
 func (h *harness) prepareReplay(ctx context.Context, name, path string, status int) (*load.Op, error) {
-	key := uuid.NewString()
+	key := uuid.New().String()
 	request := body(key, 1000)
 	first, err := h.post(ctx, path, key, request)
 	if err := first.expect(err, status, "", nil); err != nil {
@@ -145,7 +145,7 @@ func (h *harness) prepareReplay(ctx context.Context, name, path string, status i
 // postNewKey sends each request with a random key, to a route that responds with 204.
 func (h *harness) postNewKey(path string) load.Call {
 	return func(ctx context.Context, _ int, _ int64) error {
-		key := uuid.NewString()
+		key := uuid.New().String()
 		got, err := h.post(ctx, path, key, body(key, 1000))
 		return got.expect(err, http.StatusNoContent, "", nil)
 	}

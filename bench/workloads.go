@@ -9,8 +9,8 @@ import (
 	"log/slog"
 	"net/http"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/bench/internal/guardops"
@@ -117,7 +117,7 @@ func (workload) callPaymentAPI(ctx context.Context, pool *pgxpool.Pool, _ uuid.U
 	if err != nil {
 		return err
 	}
-	orderID := uuid.NewString()
+	orderID := uuid.New().String()
 	hash := sha256.Sum256([]byte(orderID))
 	request := payments.ChargeRequest{
 		Guard:    guard.Request{Scope: merchant, Key: orderID, Path: workloadTarget, Hash: hash[:]},

@@ -8,9 +8,9 @@ import (
 	"net/url"
 	"strconv"
 	"time"
+	"uuid"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/bench/internal/benchdb"
@@ -50,14 +50,14 @@ func openDBOS(ctx context.Context, l *benchdb.Server) (*peer, error) {
 		_ = dbos.Shutdown(runtime, 10*time.Second)
 		pool.Close()
 	}
-	done := uuid.NewString()
+	done := uuid.New().String()
 	if err := runWorkflow(runtime, done); err != nil {
 		closeAll()
 		return nil, err
 	}
 	return &peer{
 		name:   dbosName,
-		fresh:  func(context.Context) error { return runWorkflow(runtime, uuid.NewString()) },
+		fresh:  func(context.Context) error { return runWorkflow(runtime, uuid.New().String()) },
 		replay: func(context.Context) error { return runWorkflow(runtime, done) },
 		close:  closeAll,
 	}, nil

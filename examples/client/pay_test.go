@@ -25,7 +25,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/apikeys"
@@ -179,7 +178,7 @@ func (s *server) sent() []post {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, p := range s.posts {
-		require.NoError(s.t, uuid.Validate(p.key))
+		require.Regexp(s.t, `^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`, p.key)
 		require.Equal(s.t, "application/json", p.contentType)
 		require.Equal(s.t, s.posts[0].key, p.key)
 		require.Equal(s.t, s.posts[0].body, p.body)

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"runtime/debug"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/gorilla/mux"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/trace"
@@ -147,7 +147,7 @@ func requestID(r *http.Request) string {
 	if id := r.Header.Get("X-Request-Id"); id != "" && len(id) <= 128 && Printable(id) {
 		return id
 	}
-	return uuid.NewString()
+	return uuid.New().String()
 }
 
 // RecordRoute records the matched route for the access log and the metrics.

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 )
 
@@ -140,7 +139,7 @@ func (d *Desk) querySearch(ctx context.Context, f Filter) ([]Key, error) {
 func (d *Desk) searchKeys(ctx context.Context, f Filter, maxSearched int) (keys []Key, used Filter, err error) {
 	cleaned := cleanPasted(f.Text)
 	// Each of these names one request. The search hashes every row that it reads, so try the keys in doubt first.
-	if f.State == "" && (uuid.Validate(cleaned) == nil || IsReference(cleaned)) {
+	if f.State == "" && (isUUID(cleaned) || IsReference(cleaned)) {
 		narrow := f
 		narrow.Text, narrow.State, narrow.Limit = cleaned, "in_doubt", min(f.Limit, 1)
 		keys, _, err = d.searchKeys(ctx, narrow, maxSearched)

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 )
 
@@ -26,7 +26,7 @@ func (d *Desk) listRespellings(ctx context.Context, typed string) ([]string, err
 // listNotedSpellings returns some values of notes that differ from a text only in letter case. It examines at most
 // MaxSearched notes of keys, and as many released keys.
 func (d *Desk) listNotedSpellings(ctx context.Context, text string) (spellings []string, err error) {
-	if strings.ToLower(text) == strings.ToUpper(text) || IsReference(text) || uuid.Validate(text) == nil {
+	if strings.ToLower(text) == strings.ToUpper(text) || IsReference(text) || isUUID(text) {
 		return nil, nil
 	}
 	for _, notes := range []string{
@@ -49,4 +49,9 @@ func (d *Desk) listNotedSpellings(ctx context.Context, text string) (spellings [
 	}
 	slices.Sort(spellings)
 	return slices.Compact(spellings), nil
+}
+
+func isUUID(text string) bool {
+	_, err := uuid.Parse(text)
+	return err == nil
 }

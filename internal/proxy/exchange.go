@@ -12,8 +12,7 @@ import (
 	"net/http/httputil"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
@@ -124,7 +123,12 @@ func (x *exchange) rewrite(pr *httputil.ProxyRequest) {
 // request and differs for any other request. Providers remember it, so the formula must never change.
 func downstreamKey(request guard.Request) string {
 	name := digest(request.Scope, request.Key, request.Path, hex.EncodeToString(request.Hash))
-	return uuid.NewHash(sha256.New(), uuid.Nil, []byte(name), 8).String()
+	// This is RFC 9562's name-based UUID with SHA-256, in the namespace of the nil UUID.
+	var namespace uuid.UUID
+	hash := sha256.Sum256(append(namespace[:], name...))
+	key := uuid.UUID(hash[:16])
+	key[6], key[8] = key[6]&0x0f|0x80, key[8]&0x3f|0x80 // version 8, and the RFC's variant
+	return key.String()
 }
 
 // handleResponse stores the upstream's response, releases the key or leaves the key in doubt. It runs before any part

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/payonce/payonce/internal/rig/demoenv"
 	"github.com/payonce/payonce/internal/testkit/pgtest"

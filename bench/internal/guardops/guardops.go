@@ -9,8 +9,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/payonce/payonce/internal/database/postgres"
@@ -28,7 +28,7 @@ const UnbatchedName = "payonce, batching off"
 
 // NewRequest returns a request whose key is a new random UUID, like a real client's.
 func NewRequest() guard.Request {
-	key := uuid.NewString()
+	key := uuid.New().String()
 	hash := sha256.Sum256([]byte(key))
 	return guard.Request{Scope: "bench", Key: key, Path: "POST /v1/charges", Hash: hash[:]}
 }

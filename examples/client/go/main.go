@@ -28,9 +28,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/cenkalti/backoff/v7"
-	"github.com/google/uuid"
 )
 
 // The exit codes.
@@ -59,7 +59,7 @@ func storeKey(order string) (key string, isNew bool, err error) {
 		return "", false, err
 	}
 	defer func() { _ = os.Remove(draft.Name()) }()
-	_, err = draft.WriteString(uuid.NewString())
+	_, err = draft.WriteString(uuid.New().String())
 	if err = errors.Join(err, draft.Sync(), draft.Close()); err != nil {
 		return "", false, err
 	}

@@ -11,7 +11,7 @@ import (
 var (
 	yamlComment = regexp.MustCompile(`(^|\s)#.*`)
 	tabIndent   = regexp.MustCompile(`^ *\t\s*\S`)
-	badEscape   = regexp.MustCompile(`unknown escape character|expected hexdecimal number`)
+	badEscape   = regexp.MustCompile(`unknown escape character|expected hexadecimal number`)
 )
 
 // ExplainYAML adds the likely cause to a YAML parser's error. It looks for characters that come from copying a web

@@ -13,8 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/httpserver"
@@ -36,7 +36,7 @@ type request struct {
 
 // newRequest makes a request for a new order. The given fields are added to its JSON body, such as `"padding":100`.
 func newRequest(path string, fields ...string) request {
-	id := uuid.NewString()
+	id := uuid.New().String()
 	return request{
 		id: id, path: path, body: "{" + strings.Join(append(fields, `"order_id":"`+id+`"`), ",") + "}",
 		header: http.Header{"Idempotency-Key": {id}, "Authorization": {alice}, "Content-Type": {"application/json"}, "Origin": {"https://shop.example"}},

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/httpserver"
@@ -139,7 +138,7 @@ func checkStatuses(t *testing.T, s *target) {
 		keys := s.psp.charges(r.id)
 		require.Equal(t, retry == "201", len(keys) == 2, status)
 		require.Len(t, slices.Compact(keys), 1, "a retry has the same downstream key")
-		require.NoError(t, uuid.Validate(keys[0]))
+		require.Regexp(t, `^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`, keys[0])
 	}
 	r := newRequest("/recovering")
 	s.psp.respondWith(r.id, 500)

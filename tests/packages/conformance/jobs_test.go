@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 )
 
@@ -41,7 +41,7 @@ const (
 )
 
 func newJob(path string) job {
-	id := uuid.NewString()
+	id := uuid.New().String()
 	return job{id, path, map[string]any{"scope": "payouts", "key": id, "order_id": id, "arguments": json.RawMessage(jobArguments)}}
 }
 
@@ -102,7 +102,7 @@ func (s *target) expectCalls(t *testing.T, j job, calls int) {
 	keys := s.psp.charges(j.id)
 	require.Len(t, keys, calls)
 	for _, key := range keys {
-		require.NoError(t, uuid.Validate(key))
+		require.Regexp(t, `^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`, key)
 		require.Equal(t, keys[0], key)
 	}
 }

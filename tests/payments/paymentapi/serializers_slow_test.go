@@ -15,7 +15,7 @@ import (
 	"text/template"
 
 	"github.com/stretchr/testify/require"
-	"go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v4"
 
 	"github.com/payonce/payonce/internal/testkit/clientapps"
 )
