@@ -109,9 +109,7 @@ abstract class Attempt {
                     ? "a handler failed and never used the guard's transaction; it may have written elsewhere"
                     : "an attempt ended without a final result");
             }
-            if (row.outcome().equals("abandoned") && ending.isRejection() && !HAS_EXPLAINED.getAndSet(true)) {
-                Guard.LOG.warning(Contract.NOT_RELEASED_MESSAGE);
-            }
+            explainRejection(ending, row);
             boolean isOvertaken = transaction != null && row.outcome().equals("replay");
             if (isOvertaken && (claim.lost || ending.mayCommit() && !unused)) {
                 String name = Values.describeKey(id.key(), claim.downstreamKey);
@@ -132,6 +130,13 @@ abstract class Attempt {
     /** Returns whether a failed attempt's caller gets the stored response, as when a webhook has settled the key. */
     final boolean isSettled(Row closed) {
         return id.note() != null && closed.outcome().equals("replay");
+    }
+
+    /** Says once how to keep a rejected request's key out of doubt. */
+    private static void explainRejection(Ending ending, Row closed) {
+        if (closed.outcome().equals("abandoned") && ending.isRejection() && !HAS_EXPLAINED.getAndSet(true)) {
+            Guard.LOG.warning(Contract.NOT_RELEASED_MESSAGE);
+        }
     }
 
     private void logDoubt(String downstreamKey, String reason) {
