@@ -93,7 +93,7 @@ func (s *State) addFacts(locale i18n.Locale, c Case, facts i18n.Facts) {
 		facts["debt"] = locale.Money(s.Owed, c.Currency)
 		facts["owed"] = facts["debt"]
 	}
-	if s.AtStake > 0 && !(s.IsHeld && c.fact("amount") == "") {
+	if s.AtStake > 0 && !s.UnknownRemainder {
 		facts["at_stake"] = locale.Money(s.AtStake, c.Currency)
 	}
 	if s.WrittenOff > 0 {

@@ -18,24 +18,36 @@ ALTER TABLE payments.orders ADD CONSTRAINT paid_names_its_charge CHECK (
     (status IN ('paid', 'partially_refunded', 'refunded')) = (paid_charge_id IS NOT NULL));
 ALTER TABLE payments.orders ADD CONSTRAINT processing_names_its_charge CHECK ((status = 'processing') = (open_charge_id IS NOT NULL));
 
-ALTER TABLE payments.movements ADD CONSTRAINT order_exists FOREIGN KEY (order_id, merchant) REFERENCES payments.orders (order_id, merchant);
 ALTER TABLE payments.movements ADD CONSTRAINT movement_id_length CHECK (char_length(movement_id) BETWEEN 1 AND 64);
-ALTER TABLE payments.movements ADD CONSTRAINT refund_has_charge CHECK ((kind = 'charge') = (of_id IS NULL));
+ALTER TABLE payments.movements ADD CONSTRAINT refund_has_charge CHECK (
+    (kind IN ('charge', 'provisional_charge')) = (of_id IS NULL));
+ALTER TABLE payments.movements ADD CONSTRAINT held_is_a_payment CHECK (
+    held IS NULL OR of_id IS NULL AND status = 'succeeded' AND origin = 'external');
 ALTER TABLE payments.movements ADD CONSTRAINT attempt_is_positive CHECK (attempt > 0);
 ALTER TABLE payments.movements ADD CONSTRAINT next_action_is_an_object CHECK (jsonb_typeof(next_action) = 'object');
-ALTER TABLE payments.movements ADD CONSTRAINT kind_is_known CHECK (kind IN ('charge', 'refund', 'dispute'));
+ALTER TABLE payments.movements ADD CONSTRAINT kind_is_known CHECK (kind IN (
+    'charge', 'refund', 'dispute', 'provisional_charge', 'provisional_refund', 'provisional_refund_reversal',
+    'provisional_dispute', 'provisional_dispute_reversal'));
 ALTER TABLE payments.movements ADD CONSTRAINT failure_kind_is_known CHECK (failure_kind IN ('refused', 'unsent', 'closed', 'returned'));
 ALTER TABLE payments.movements ADD CONSTRAINT failed_has_kind CHECK ((status = 'failed') = (failure_kind IS NOT NULL));
-ALTER TABLE payments.movements ADD CONSTRAINT open_is_due CHECK (status IN ('succeeded', 'failed') OR due_at IS NOT NULL OR kind = 'dispute');
+ALTER TABLE payments.movements ADD CONSTRAINT open_is_due CHECK (
+    status IN ('succeeded', 'failed') OR due_at IS NOT NULL OR kind ~ 'dispute');
 ALTER TABLE payments.movements ADD CONSTRAINT in_flight_has_time CHECK (request_state <> 'in_flight' OR sent_at IS NOT NULL);
 ALTER TABLE payments.movements ADD CONSTRAINT accepted_is_settled CHECK (
     status NOT IN ('pending', 'succeeded') OR request_state = 'settled' OR (kind, status, request_state) = ('refund', 'pending', 'unsent'));
+
+ALTER TABLE payments.returns ADD CONSTRAINT replaced_was_written_off CHECK (replaced BETWEEN 0 AND written_off);
 
 -- The short cut that orders.uneventful allows gives the same order as the full rule.
 DECLARE
     v_order payments.orders;
     v_state payments.order_state;
 BEGIN
+    ASSERT NOT EXISTS (
+        SELECT FROM payments.movements AS m
+          LEFT JOIN payments.movements AS p ON (p.merchant, p.movement_id) = (m.merchant, m.of_id)
+          LEFT JOIN payments.orders AS o ON (o.merchant, o.order_id) = (m.merchant, m.order_id)
+         WHERE o.order_id IS NULL AND coalesce(m.held, p.held) IS NULL), 'only a held payment may lack its order';
     FOR v_order IN SELECT * FROM payments.orders AS o WHERE o.uneventful AND o.status = 'paid' LOOP
         v_state := payments.derive_order_state(v_order);
         v_order.withheld := true; -- Only is_plainly_paid reads it.

@@ -35,7 +35,7 @@ BEGIN
      WHERE (v_merchant IS NULL OR p.merchant IN (v_merchant, v_account)) AND p.provider_id = p_evidence.number
        AND (m.held IS NOT NULL AND m.provider = p_evidence.provider AND m.account = v_account
             AND m.reported_number = p_evidence.number) IS TRUE
-     ORDER BY m.kind = 'charge' DESC, m.created_at
+     ORDER BY m.kind = 'charge' DESC, m.named_id = p_request.movement_id IS TRUE DESC, m.created_at
      LIMIT 1;
     RETURN v_payment;
 END;

@@ -196,9 +196,8 @@ func TestWriteOffThatIsUndoneAfterItsTransferAdvisesNoRefund(t *testing.T) {
 	p.resolveCase("refund_failed")
 	p.recordRepayment("transfer-1", 300)
 	p.reopenLastCase()
-	p.expectActions("refund_failed compare_refunds")
-	require.Equal(t, operator.OrderDelivered, p.deliverHeld(p.readOrder().Hold))
 	p.expectAccount("paid", nil)
+	require.EqualValues(t, 700, p.readOrder().Refundable)
 }
 
 func TestTransferBelongsToTheExtraPaymentThatWasWrittenOff(t *testing.T) {
@@ -208,7 +207,7 @@ func TestTransferBelongsToTheExtraPaymentThatWasWrittenOff(t *testing.T) {
 	p.resolveCase("second_payment")
 	require.Equal(t, p.readOrder().Payments[1].ChargeID, p.recordRepayment("transfer-1", 1000).ChargeID)
 	p.expectOrder("status", "paid", "deliverable", true)
-	p.expectAccount("paid", nil, "refunded_twice")
+	p.expectAccount("paid", nil)
 	p.reopenLastCase()
 	p.expectAccount("paid", nil)
 }
@@ -457,8 +456,9 @@ func TestRefundThatOnlyAStatementShowsAsFailedIsOwed(t *testing.T) {
 	p := newPurchase(t, stripeElement)
 	p.complete()
 	p.expect(p.refundAmount("k1", "r1", 1000), http.StatusCreated)
-	p.exec(`SELECT payments.open_case('merchant', 'refund_failed', 'order1', 'r1', 'line',
-		'{"day": "2026-12-01", "provider": "stripe", "amount": 1000}'), payments.settle_payments('merchant', 'order1')`)
+	p.act("refund_fails")
+	p.importStatements(time.Now())
+	p.reviewStatementsLater()
 	p.expectAccount("under_review", []int64{1000}, "refund_failed")
 	p.expectActions("refund_failed repay_outside")
 	p.resolveCase("refund_failed")

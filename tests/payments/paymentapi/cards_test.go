@@ -38,9 +38,9 @@ func TestPaidOtherwiseThanAsked(t *testing.T) {
 				status  string // of the order
 				kind    string // of the case, if there is one
 			}{
-				"more":      {[]string{"pay_more"}, "processing", "amount_mismatch"},
-				"less":      {[]string{"pay_less"}, "processing", "amount_mismatch"},
-				"part":      {[]string{"pay_part"}, "processing", "amount_mismatch"},
+				"more":      {[]string{"pay_more"}, "pending", "amount_mismatch"},
+				"less":      {[]string{"pay_less"}, "pending", "amount_mismatch"},
+				"part":      {[]string{"pay_part"}, "pending", "amount_mismatch"},
 				"late":      {[]string{"late", "pay_late"}, "paid", ""},
 				"secondtry": {[]string{"decline", "pay"}, "paid", ""},
 				"unclear":   {[]string{"unclear", "pay"}, "paid", ""},

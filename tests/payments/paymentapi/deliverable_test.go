@@ -227,12 +227,16 @@ func TestPlainlyPaidOrderIsExaminedAfterAnyCaseThatAffectsIt(t *testing.T) {
 }
 
 // A statement's case may name an order of a listed merchant before that order exists.
-func TestCaseThatIsOlderThanItsOrderStopsDelivery(t *testing.T) {
+func TestStatementsRefundStopsTheDeliveryOfAPaymentThatIsReportedLater(t *testing.T) {
 	t.Parallel()
-	p := newPurchase(t, wechatQR)
-	p.exec(`SELECT payments.open_case('merchant', 'unknown_refund', 'order1', NULL, 'line',
-		'{"provider": "wechat", "currency": "CNY", "number": "order1", "amount": -1000}')`)
-	p.complete()
-	p.exec("UPDATE payments.orders SET listed = true")
+	began, p := time.Now(), newPurchase(t, wechatQR)
+	p.start()
+	p.act("pay")
+	late := p.takeWebhooks()
+	p.refundInDashboard(1000)
+	p.importStatements(began)
+	p.reviewStatementsLater()
+	p.deliver(late)
 	p.expectWithheld("returned")
+	p.expectEvents("order_confirmation", 0)
 }

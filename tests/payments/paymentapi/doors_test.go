@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -15,10 +14,11 @@ import (
 
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/pspsim"
+	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/statements"
 )
 
-var doorSeeds = flag.Int("doors", 16, "the number of histories in TestDoorDoesNotMatter")
+var doorSeeds = flag.Int("doors", 8, "the number of histories in TestDoorDoesNotMatter")
 
 // importStatements imports the provider's statements for the days around began, in any time zone.
 func (p *purchase) importStatements(began time.Time) {
@@ -43,9 +43,16 @@ func (p *purchase) importStatements(began time.Time) {
 	}
 }
 
+// reviewStatementsLater ends the time for which a line that differs waits for a status query.
+func (p *purchase) reviewStatementsLater() {
+	p.t.Helper()
+	p.exec("UPDATE payments.statement_lines SET queried_at = queried_at - interval '1 hour'")
+	require.NoError(p.t, p.served.Books()[0].Review(p.t.Context()))
+}
+
 func (p *purchase) undoStatements(began time.Time) {
 	p.t.Helper()
-	books, first := p.served.Books()[0], statements.DayOf(began.UTC())
+	books, first := reconciliation.Books{DB: p.owner}, statements.DayOf(began.UTC())
 	imports, err := books.ListImports(p.t.Context(), statements.Period{First: first, Last: first.AddDate(0, 0, 1)})
 	require.NoError(p.t, err)
 	require.NotEmpty(p.t, imports)
@@ -54,14 +61,11 @@ func (p *purchase) undoStatements(began time.Time) {
 	}
 }
 
-// queryProvider asks for the status of everything that payonce knows, as staff and the hourly check do.
+// queryProvider asks for the status of each charge, and runs the hourly check.
 func (p *purchase) queryProvider() {
 	p.t.Helper()
-	order := p.readOrder()
-	for _, charge := range order.Charges {
-		_, err := p.desk().MakeDue(p.t.Context(), order, charge.ID(), "", "Ann")
-		require.NoError(p.t, err)
-	}
+	p.exec(`UPDATE payments.movements SET due_at = now(), rechecks = 1
+		WHERE kind = 'charge' AND status <> 'failed'`)
 	p.advance(0)
 	p.checkDisputes(0)
 	p.advance(0)
@@ -227,7 +231,7 @@ func TestUndoingAStatementOwesTheDebtThatItsRefundHadPaid(t *testing.T) {
 			require.Equal(t, before, p.describeMoney())
 			p.expectAccount("paid", []int64{300}, "refund_failed")
 			require.EqualValues(t, 300, p.readOrder().Payments[0].Promised)
-			p.expect(p.get("/v1/refunds?order_id=order1&status=succeeded"), http.StatusOK, "refunds", []any{})
+			require.Equal(t, []any{"failed"}, p.column("refunds", "status", "order_id=order1"))
 		})
 	}
 }

@@ -118,7 +118,7 @@ func TestShortPaymentIsReturnedInEachWay(t *testing.T) {
 			p.payShort()
 			p.advance(time.Hour)
 			p.expectLedger("charge 700")
-			require.Regexp(t, `Refund \D*7\.00`, p.expectActions("amount_mismatch refund_extra"))
+			require.Regexp(t, `Refund \D*7\.00`, p.readOrder().Cases[0].Describe(i18n.Locale{}).ToDo)
 			giveBack(p)
 			p.expectAccount("unpaid", nil)
 			p.importStatements(began)
@@ -173,6 +173,7 @@ func TestPaymentInAnotherCurrencyIsNeverAddedToTheOrders(t *testing.T) {
 	p.expectAccount("under_review", []int64{5000}, "amount_mismatch")
 	require.Equal(t, "JPY", p.listDebts()[0].Currency)
 
+	p.simulator.SetBuyer(pspsim.BuyerAtOnce)
 	p.expect(p.chargeBy("card", stripeVisa), http.StatusCreated, "status", "succeeded")
 	report.Event, report.Key, report.DisputeID = psp.EventDisputeLost, "lost", "D1"
 	report.Disputed = money.Money{Amount: 9000, Currency: "JPY"}
@@ -228,6 +229,16 @@ func TestImportedPaymentWithTheShopsOwnMetadataIsPaid(t *testing.T) {
 	})
 }
 
+func (p *purchase) resolveAsMoved(idempotencyKey, tradeNo string) {
+	p.t.Helper()
+	ended, err := p.desk().Decide(p.t.Context(), operator.Decision{
+		Scope: "merchant", Key: idempotencyKey, Action: "resolve", Actor: "Ann", Reason: "seen",
+		Verdict: operator.Moved, TradeNo: tradeNo,
+	})
+	require.NoError(p.t, err)
+	require.Equal(p.t, guard.Taken, ended.Outcome)
+}
+
 func TestTypedTransactionIDInventsNoSecondPayment(t *testing.T) {
 	t.Parallel()
 	forEachMethod(t, []payMethod{stripeVisa, alipayCode}, func(t *testing.T, p *purchase) {
@@ -235,12 +246,7 @@ func TestTypedTransactionIDInventsNoSecondPayment(t *testing.T) {
 		p.fail("charge", "error_after", 1)
 		p.fail("query", "error_before", 50)
 		p.expect(p.tap("k1"), http.StatusGatewayTimeout)
-		ended, err := p.desk().Decide(t.Context(), operator.Decision{
-			Operation: guard.Operation{Scope: "merchant", Key: "k1", Action: "resolve", Actor: "Ann", Reason: "seen"},
-			Verdict:   operator.Moved, TradeNo: "mistyped0001",
-		})
-		require.NoError(t, err)
-		require.Equal(t, guard.Taken, ended.Outcome)
+		p.resolveAsMoved("k1", "mistyped0001")
 		require.Contains(t, p.search("mistyped0001"), "charge order1 "+p.provider)
 
 		p.simulator.Disarm()

@@ -125,15 +125,18 @@ func TestImportedPaymentIsLikeAnyOther(t *testing.T) {
 	forEachMover(t, func(t *testing.T, m mover) {
 		number := m.sell("OLD0001", "")
 		m.giveBack(number, "OLDREFUND1", 1000)
+		began := time.Now()
 		for range 2 {
 			got := m.bring("order1", number, `,"refunds":"OLDREFUND1"`)
 			require.Equal(t, true, got.field(t, "deliverable"))
 			require.EqualValues(t, 1000, got.field(t, "refunded"))
 		}
 		require.Empty(t, m.events())
-		require.Equal(t, 2, m.sum(`SELECT count(*) FROM payments.movements
+		// The refund was made today, and only 2C2P does not say so.
+		old := map[bool]int{true: 2, false: 1}[m.provider == "2c2p"]
+		require.Equal(t, old, m.sum(`SELECT count(*) FROM payments.movements
 			WHERE greatest(created_at, updated_at, payments.charge_time(movement_id)) < now() - interval '2 days'`))
-		require.Zero(t, m.sum("SELECT payments.has_adopted(now() - interval '1 hour')::int"))
+		require.Zero(t, m.sum("SELECT payments.has_adopted($1::timestamptz)::int", began))
 		require.Equal(t, "order_paid", m.chargeAgain("order1").field(t, "code"))
 
 		excess := m.post("/v1/refunds", "r0", refundBody("order1", "toomuch", 4001))

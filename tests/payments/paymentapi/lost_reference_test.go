@@ -65,17 +65,13 @@ func TestUnprovenPaymentStopsASecondDebit(t *testing.T) {
 			p.exec("TRUNCATE payments.orders, payments.movements, payments.outbox, guard.idempotency_keys CASCADE")
 			p.execOnEachNode("SELECT guard.mark_loss(now() - interval '2 hours')")
 
-			cases := []string{"earlier_payment"}
-			if isFoundEarly {
-				cases = append(cases, "unverified_payment")
-			}
 			isUnreachable.Store(!isFoundEarly)
 			p.expect(p.chargeBy("page", alipayLink), http.StatusCreated, "status", "pending")
 			isUnreachable.Store(false)
 			p.exec("UPDATE payments.movements SET created_at = now() + interval '1 hour'") // The payment is much older than the page.
 
 			p.expect(p.chargeBy("code", alipayCode), http.StatusConflict, "code", "charge_in_progress")
-			p.expectCases(cases...)
+			p.expectCases("earlier_payment")
 			require.Equal(t, 1, p.calls("charge"))
 			p.expectLedger("charge 1000")
 		})

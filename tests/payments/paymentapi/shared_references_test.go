@@ -41,7 +41,7 @@ func TestUnmarkedPaymentBeforeTheFirstRequestDoesNotPayTheOrder(t *testing.T) {
 	})
 }
 
-func TestChargeThatWaitsForAnOperatorIsNotReportedAsStuck(t *testing.T) {
+func TestChargeThatMeetsAnEarlierPaymentIsNotReportedAsStuck(t *testing.T) {
 	t.Parallel()
 	p := newPurchase(t, alipayLink)
 	_, err := p.simulator.Pay(pspsim.Payment{Provider: p.provider, OutTradeNo: "order1", Amount: 1000, Currency: "CNY"})
@@ -51,7 +51,7 @@ func TestChargeThatWaitsForAnOperatorIsNotReportedAsStuck(t *testing.T) {
 	for range 5 {
 		p.advance(25 * time.Hour)
 	}
-	require.Equal(t, 1, p.sum("SELECT count(*) FROM payments.movements WHERE stalled_since < now() - interval '1 day'"))
+	p.expectUnpaid()
 	p.expectCases("earlier_payment")
 }
 

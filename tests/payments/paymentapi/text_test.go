@@ -88,7 +88,8 @@ func TestFF37_WhateverAProviderWritesTheWorkEnds(t *testing.T) {
 	require.Equal(t, 8, h.sum("SELECT count(*) FROM payments.charges WHERE trade_no = E'a\ufffdb\ufffd' AND status = 'succeeded'"))
 
 	h.told("alipay", psp.Notification{
-		Event: psp.EventPaid, Key: foul, Number: foul, TradeNo: foul, Money: fen(1000), RefundID: foul, Code: foul,
+		Event: psp.EventPaid, Key: foul, Number: foul, TradeNo: foul + "2", Money: fen(1000), RefundID: foul,
+		Code: foul,
 	})
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'unknown_order'"))
 }

@@ -42,7 +42,7 @@ func TestCasesStateNoRemainderAfterARefundOfAnUnknownAmount(t *testing.T) {
 		want string
 	}{
 		"held":    {func(*purchase) {}, "refunded_at_provider decide_hold"},
-		"refused": {func(p *purchase) { p.refuse() }, "refunded_at_provider investigate"},
+		"refused": {func(p *purchase) { p.refuse() }, "refunded_at_provider decide_hold"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

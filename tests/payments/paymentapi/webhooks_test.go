@@ -444,7 +444,7 @@ func TestWebhookWithAnotherAmountOpensACase(t *testing.T) {
 	h.exec("UPDATE payments.orders SET amount = 999")
 	h.exec("UPDATE payments.movements SET amount = 999")
 	h.notifyOnce("order-1", "paid")
-	require.Equal(t, "processing", h.orderStatus("order-1"))
+	require.Equal(t, "pending", h.orderStatus("order-1"))
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'amount_mismatch'"))
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox"), "that a case was opened")
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.outbox WHERE kind = 'case_opened'"))
@@ -472,7 +472,7 @@ func TestStatusQueryFindsAnotherAmount(t *testing.T) {
 	h.exec("UPDATE payments.orders SET amount = 999 WHERE order_id = 'order-2'")
 	h.exec("UPDATE payments.movements SET amount = 999 WHERE order_id = 'order-2'")
 	h.reconcile()
-	require.Equal(t, "processing", h.orderStatus("order-2"))
+	require.Equal(t, "pending", h.orderStatus("order-2"))
 	require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE kind = 'amount_mismatch'"))
 }
 
@@ -511,9 +511,11 @@ func TestPaymentOfALostOrderIsFoundAgain(t *testing.T) {
 			})
 		}
 		require.Equal(t, 2, h.sum("SELECT count(*) FROM payments.cases WHERE kind = $1 AND resolved_at IS NULL", kind))
-		require.Equal(t, http.StatusCreated, h.charge("k1", chargeBody("order-1", 1000)).status)
+		// Without a mark, only staff can say that the payment is the order's.
+		require.Equal(t, http.StatusGatewayTimeout, h.charge("k1", chargeBody("order-1", 1000)).status)
+		require.Equal(t, "processing", h.orderStatus("order-1"))
+		(&purchase{harness: h}).resolveAsMoved("k1", "")
 		require.Equal(t, "paid", h.orderStatus("order-1"))
-		h.reconcile()
 		require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE resolved_at IS NULL AND detail ->> 'trade_no' = 't2'"))
 		require.Equal(t, 1, h.sum("SELECT count(*) FROM payments.cases WHERE resolved_at IS NULL"))
 	}

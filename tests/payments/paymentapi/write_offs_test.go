@@ -33,7 +33,8 @@ func TestRefusedOrderWithAPortalRefundAdvisesToReturnTheRest(t *testing.T) {
 	require.NotContains(t, advice, "Deliver the order")
 
 	require.NoError(t, p.simulator.RefundInWalletDashboard("alipay", "order1", 700))
-	p.settleRefunds()
+	p.importStatements(time.Now())
+	p.advance(0)
 	p.expectAccount("refunded", nil)
 }
 
@@ -48,13 +49,12 @@ func TestDashboardRefundReplacesAWriteOff(t *testing.T) {
 	p.refuse()
 	p.advanceRefusal(time.Minute)
 	p.advanceRefusal(time.Minute)
-	require.Equal(t, 700, p.sumReturned(), "the write-off may stand for a transfer, so 3.00 is kept back")
-	require.Equal(t, []int64{300}, []int64{p.listDebts()[0].Amount})
-	require.Contains(t, p.readOrder().Cases[len(p.readOrder().Cases)-1].Describe(i18n.Locale{}).ToDo, "undo that write-off")
+	p.expectAccount("under_review", []int64{700}, "refusal_blocked") // The write-off may stand for a transfer.
+	require.Contains(t, p.readOrder().Cases[0].Describe(i18n.Locale{}).ToDo, "undo that write-off")
 
 	p.reopenLastCase()
 	p.age(2 * time.Minute)
-	p.expect(p.refundAmount("rest", "", 300), http.StatusCreated)
+	p.expect(p.refundAmount("rest", "", 700), http.StatusCreated)
 	p.settleRefunds()
 	require.Equal(t, 1000, p.sumReturned())
 	p.expectAccount("refunded", nil)

@@ -11,7 +11,7 @@ SET jit = off
 AS $function$
 DECLARE
     -- When a charge is adopted, its created_at is set to the time in its ID. The server that made the ID may have had
-    -- a slow clock, so the search starts an hour before p_since.
+    -- a slow clock, and so may a provider that dates a refund. So the search starts an hour before p_since.
     c_earliest CONSTANT timestamptz := p_since - interval '1 hour';
 BEGIN
     PERFORM 1 FROM payments.movements AS m
@@ -25,7 +25,8 @@ BEGIN
     -- a refund has no refund_started entry in the journal. Testing for origin = 'external' would miss some, because
     -- the origin changes to 'client' when a client's retry is linked to the refund.
     PERFORM 1 FROM payments.movements AS m
-      WHERE m.created_at >= p_since AND m.kind = 'refund' AND m.origin IN ('external', 'client')
+      WHERE m.created_at >= c_earliest AND m.updated_at >= p_since AND m.kind = 'refund'
+        AND m.origin IN ('external', 'client')
         AND NOT EXISTS (SELECT 1 FROM payments.journal AS j
                          WHERE j.merchant = m.merchant AND j.order_id = m.order_id AND j.event = 'refund_started' AND j.at >= m.created_at
                            AND j.detail ->> 'refund_id' = coalesce(m.retry_of, m.movement_id))
