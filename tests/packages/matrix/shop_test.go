@@ -147,8 +147,9 @@ func (s *shop) findInstance(t *testing.T, r release, p pool, except *instance) *
 		if p.isPooled {
 			database.RawQuery += "&default_query_exec_mode=exec"
 		}
+		routes := r.findSources(t) + "/tests/packages/matrix/apps/proxy.yaml"
 		command = append(command,
-			"proxy", "--upstream", s.upstream, "--routes", "apps/proxy.yaml", "--database-url", database.String())
+			"proxy", "--upstream", s.upstream, "--routes", routes, "--database-url", database.String())
 	}
 	i.Server = s.startProcess(t, command, p, database.String())
 	s.instances = append(s.instances, i)
