@@ -35,6 +35,7 @@ func TestRefusedOrderWithAPortalRefundAdvisesToReturnTheRest(t *testing.T) {
 	require.NoError(t, p.simulator.RefundInWalletDashboard("alipay", "order1", 700))
 	p.importStatements(time.Now())
 	p.advance(0)
+	p.reviewStatementsLater()
 	p.expectAccount("refunded", nil)
 }
 
