@@ -48,7 +48,8 @@ func settleAccounts(ctx context.Context, m Migrator) error {
 			return tx.QueryRow(ctx, dropNewEvents, merchant, id, lockedAt).Scan(&isWithheld)
 		})
 		if err == nil && wasDeliverable && isWithheld {
-			m.report("order %q of merchant %q is not deliverable: its money is missing or may have gone back", id, merchant)
+			m.report("order %q of merchant %q is not deliverable: its money is missing or may have gone back",
+				id, merchant)
 		}
 	}
 	if err != nil {
