@@ -79,7 +79,7 @@ func TestBookingChangesNoSignedFigure(t *testing.T) {
 		pgtest.RunScript(t, db.Conn(t), `
 			INSERT INTO payments.statement_signoffs (month, provider, account, step, signed_off, actor, reason, at)
 			SELECT DISTINCT date_trunc('month', t.day)::date, t.provider, t.account, 1, true, 'ann', '', now()
-			  FROM payments.statements AS t WHERE t.day > '2025-12-01'`)
+			  FROM payments.statement_lines AS t WHERE t.day > '2025-12-01'`)
 		if migrates {
 			migrateAndList(t, db)
 		}
