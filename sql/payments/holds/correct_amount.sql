@@ -1,7 +1,9 @@
 -- Handles a report of another amount for a payment that is stored as succeeded.
 --
 -- If an operator recorded that success, only the provider knows the amount. The charge gets it, and the order is held
--- until staff decide. Otherwise the provider contradicts itself, so the first amount stays, and a case opens.
+-- until staff decide. So it is if the report says only that the amount differs: 2C2P's chargeback has the invoice's
+-- amount, and may have overtaken that report. Otherwise the provider contradicts itself, so the first amount stays, and
+-- a case opens.
 --
 -- The caller has locked the order.
 CREATE OR REPLACE FUNCTION payments.correct_amount(p_charge payments.movements, p_evidence payments.evidence)
@@ -15,7 +17,7 @@ AS $function$
 BEGIN
     PERFORM 1 FROM payments.journal AS j
       WHERE j.merchant = p_charge.merchant AND j.order_id = p_charge.order_id AND j.charge_id = p_charge.movement_id
-     HAVING bool_or(j.event = 'operator_resolve' AND NOT j.detail ? 'refund_id')
+     HAVING (p_evidence.amount = 0 OR bool_or(j.event = 'operator_resolve' AND NOT j.detail ? 'refund_id'))
         AND NOT bool_or(j.event = 'amount_corrected');
     IF FOUND THEN
         UPDATE payments.movements AS m

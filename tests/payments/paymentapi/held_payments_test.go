@@ -60,6 +60,21 @@ func TestChargebackOfAPartPaymentPaysNoOrder(t *testing.T) {
 	}
 }
 
+// The chargeback has the invoice's amount, so it pays the order until the late webhook says otherwise.
+func TestChargebackThatOvertakesAPartPaymentDeliversNothing(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, twoctwopHosted)
+	p.start()
+	p.act("pay_part")
+	late := p.takeWebhooks()
+	p.actAndReport("chargeback")
+	p.deliver(late)
+	p.actAndReport("chargeback_rejected")
+	p.expectWithheld("unconfirmed")
+	p.expectAccount("under_review", nil, "order_held")
+	p.expectEvents("order_confirmation", 0)
+}
+
 func TestDisputeOfAShortPaymentIsBooked(t *testing.T) {
 	t.Parallel()
 	for result, check := range map[string]func(*purchase){
