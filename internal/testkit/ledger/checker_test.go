@@ -75,8 +75,8 @@ func TestOnlyACaseAboutThePaymentExcusesIt(t *testing.T) {
 		"no transaction ID":         {openCaseSQL("second_payment", paidTwice, "B") + "UPDATE payments.cases SET detail = '{}'", ""},
 		"another charge":            {openCaseSQL("second_payment", paidTwice, "B") + "UPDATE payments.cases SET charge_id = 'ch_A'", ""},
 		"the second payment":        {openCaseSQL("second_payment", paidTwice, "B"), "second_payment"},
-		"by its transaction ID": {
-			`SELECT payments.open_case('shop', 'unverified_payment', 'c00order00001', NULL, 'B', '{"trade_no": "B"}')`, "unverified_payment",
+		"a case without its payment": {
+			`SELECT payments.open_case('shop', 'unverified_payment', 'c00order00001', NULL, 'B', '{"trade_no": "B"}')`, "",
 		},
 	} {
 		e := inventEvidence(t, conn, test.script, "")

@@ -26,7 +26,7 @@ type Case struct {
 		// because a shop records one amount per refund_id.
 		Announced *bool `json:"announced"`
 	} `json:"detail"`
-	// Charge is the attempt that the case refers to, if any.
+	// Charge is the attempt or the held payment that the case refers to, if any.
 	Charge struct {
 		TradeNo   string    `json:"trade_no"`
 		Direct    bool      `json:"direct"`
@@ -62,13 +62,13 @@ func (r Rules) ReportsExcess(c Case, p *Payment) bool {
 	case c.Detail.TradeNo != p.TradeNo:
 		return false
 	case c.IsOpen("second_payment", "paid_after_close", "unverified_payment", "unknown_order", "unknown_charge"):
-		return c.Charge.TradeNo == "" || c.Charge.TradeNo == p.TradeNo
+		return c.Charge.TradeNo == p.TradeNo
 	case c.IsOpen("paid_twice", "unknown_payment"):
 		return r.Statements
 	case c.IsOpen("refund_failed"):
 		return p.Bounced && c.Detail.Amount >= p.Kept()
 	}
-	return c.IsOpen("earlier_payment") && r.Unmarked
+	return c.IsOpen("earlier_payment") && r.Unmarked && c.Charge.TradeNo == p.TradeNo
 }
 
 // Order combines the providers' and payonce's records of one order.
