@@ -28,7 +28,7 @@ func (w *world) checkAccounts() {
 		if len(paid) == 0 || !isEventful || w.hasLostCommits(o) {
 			continue
 		}
-		page, debts := w.readPage(o), w.listDebts(o)
+		page, debts := w.readScreens(o)
 		for _, t := range paid {
 			if shown := page.FindAccount(w.findChargeID(t)); shown.ChargeID != "" {
 				w.checkDelivery(t, shown, page)
@@ -38,6 +38,30 @@ func (w *world) checkAccounts() {
 			}
 		}
 	}
+}
+
+// screens is what staff see of an order while its rows have this version.
+type screens struct {
+	version string
+	page    operator.Order
+	debts   map[string]operator.OrderLine
+}
+
+// versionSQL identifies the present state of an order's rows, by the transactions that wrote them.
+const versionSQL = `
+SELECT concat_ws('/', (SELECT string_agg(xmin::text, ' ') FROM payments.orders WHERE order_id = $1),
+                      (SELECT string_agg(xmin::text, ' ') FROM payments.movements WHERE order_id = $1),
+                      (SELECT string_agg(xmin::text, ' ') FROM payments.returns WHERE order_id = $1),
+                      (SELECT string_agg(xmin::text, ' ') FROM payments.cases WHERE order_id = $1))`
+
+// readScreens returns an order's page and its debts. Reading them costs more than most steps, so it does so only if the
+// order's rows have changed.
+func (w *world) readScreens(o *order) (operator.Order, map[string]operator.OrderLine) {
+	version := queryAll[string](o.shop.installation.db, versionSQL, o.id)[0]
+	if o.screens.debts == nil || version != o.screens.version {
+		o.screens = screens{version, w.readPage(o), w.listDebts(o)}
+	}
+	return o.screens.page, o.screens.debts
 }
 
 // shortAmount is what arrives of a short transfer.
@@ -78,7 +102,7 @@ func (w *world) checkDelivery(t *trade, shown operator.Account, page operator.Or
 		return
 	}
 	least, _ := w.findPromise(t)
-	isGone := w.sumReturned(t) >= t.Paid || t.Disputed > 0 && !t.disputeLost
+	isGone := w.sumReturned(t)-t.mayBeReplaced >= t.Paid || t.Disputed > 0 && !t.disputeLost
 	switch {
 	case isGone && (t.isShown || w.isInformed(t, shown)):
 		w.violatef("account/gone_but_deliverable", "%s is deliverable, but %d of %s has gone back, with %d disputed",
@@ -99,9 +123,12 @@ func (w *world) checkDebt(t *trade, shown operator.Account, listed operator.Orde
 		w.count("debt checked, hold:", shown.Hold)
 	}
 	switch {
+	case !t.isProven() && listed.Owed > 0:
+		w.violatef("account/false_debt", "nothing proves the debt of %s, and %d is listed", t.name, listed.Owed)
+	case t.isMismatch() && t.isProven() && !w.mayDoubt(t) && shown.Hold != "":
+		w.violatef("account/needless_hold", "the debt of %s is known, and it has the hold %s", t.name, shown.Hold)
 	case shown.Hold != "":
-		if least > max(sending, 0) && !mayOvercount && !(ledger.Order{Cases: w.listCasesOf(t.order)}).HasOpenCase(
-			"order_held", "refunded_at_provider", "unverified_payment", "second_payment", "paid_after_close", "refund_failed") {
+		if least > max(sending, 0) && !mayOvercount && !w.hasHoldCase(t) {
 			w.violatef("account/debt_forgotten", "%d of %s is owed under a hold without a case", least, t.name)
 		}
 	case listed.Owed+max(sending, 0) < least && !mayOvercount:
@@ -110,7 +137,25 @@ func (w *world) checkDebt(t *trade, shown operator.Account, listed operator.Orde
 		w.violatef("account/false_debt", "%d of %s is owed, and %d is listed", most, t.name, listed.Owed)
 	case listed.Owed > 0 && *listed.Provider != t.Provider:
 		w.violatef("account/false_provider", "the debt of %s is listed under %s", t.name, *listed.Provider)
+	case listed.Owed > 0 && listed.Currency != t.currency():
+		w.violatef("account/false_currency", "the debt of %s is listed in %s", t.name, listed.Currency)
 	}
+}
+
+// mayDoubt reports whether payonce may lack the proof that a payment is its own, or the amount of a refund.
+func (w *world) mayDoubt(t *trade) bool {
+	return t.Provider == alipay && w.walletRules.OmitPassback || t.Provider != stripe && t.Refunded > 0
+}
+
+// hasHoldCase reports whether an open case asks staff about a payment whose debt is unknown.
+func (w *world) hasHoldCase(t *trade) bool {
+	return slices.ContainsFunc(w.listCasesOf(t.order), func(c ledger.Case) bool {
+		if t.mustBeHeld() {
+			return c.IsOpen(heldKinds...) && c.Detail.TradeNo == t.TradeNo
+		}
+		return c.IsOpen("order_held", "refunded_at_provider", "unverified_payment", "second_payment",
+			"paid_after_close", "refund_failed")
+	})
 }
 
 // repayingActions are the actions that tell staff to give the buyer the amount that the case shows.
@@ -138,7 +183,7 @@ func (w *world) checkExcess(t *trade, shown operator.Account) {
 	if shown.Hold != "" { // A write-off under a hold may stand for a refund that is in the ledger.
 		received -= sum(t.unrecorded)
 	}
-	if received <= most || !w.isInformed(t, shown) {
+	if received <= most+t.sumReplacedTransfers() || !w.isInformed(t, shown) {
 		return
 	}
 	w.count("excess checked")
@@ -158,7 +203,7 @@ func (w *world) checkSent(t *trade) {
 	if !t.wasAnnounced {
 		known -= t.unannounced
 	}
-	if known > most {
+	if known > min(most+t.sumReplacedTransfers(), t.Paid) {
 		w.violatef("account/sent_too_much", "%d of %s has gone back, and %d was promised", known, t.name, most)
 	}
 }

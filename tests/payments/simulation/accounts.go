@@ -11,13 +11,11 @@ import (
 // decisions is what the shop and its staff have decided about one payment. The actors write it, and never take it from
 // payonce's records.
 type decisions struct {
+	writeOffs
+
 	// The promise to the buyer is between least and most. They differ only if somebody has returned money while payonce
 	// could not know all that had gone back, because such money pays a debt or adds to the promise.
 	least, most int64
-	// writtenOff has what staff have written off, by the ID of the case.
-	writtenOff map[int64]int64
-	// unrecorded has the transfers that staff made before they wrote a case off, and did not record.
-	unrecorded map[int64]int64
 	// unannounced is what has gone back without payonce's doing, perhaps without a webhook.
 	unannounced int64
 	// doubtful is what payonce may count twice: money that went back beside a refund without a result, and refunds that
@@ -36,7 +34,7 @@ func (t *trade) sumRefunded() int64 { return t.Refunded - t.Stranded - t.Redirec
 
 // sumGone adds up the refunds and transfers that the buyer has or will get, and what counts as such.
 func (t *trade) sumGone() int64 {
-	return t.sumRefunded() + t.sumPending() + t.transferred + sum(t.writtenOff)
+	return t.sumRefunded() + t.sumPending() + t.transferred + t.sumWrittenOff()
 }
 
 // sumReceived adds up the refunds and transfers that the buyer really has.
@@ -52,7 +50,8 @@ func (w *world) promise(t *trade, amount int64) {
 	t.most = min(max(t.most, t.sumGone()+t.Stranded)+amount, t.Paid)
 }
 
-// payDebtFirst stores the decision behind a transfer or a refund in the portal, before its money moves.
+// payDebtFirst stores the decision behind a transfer or a refund in the portal, before its money moves. That money
+// pays the debt first, then replaces a write-off, and only then raises the promise.
 func (w *world) payDebtFirst(t *trade, amount int64) {
 	shown := w.readAccount(t)
 	if shown.Underway > 0 || t.sumPending() > 0 || len(w.timers) > 0 {
@@ -60,16 +59,22 @@ func (w *world) payDebtFirst(t *trade, amount int64) {
 	}
 	if !w.isInformed(t, shown) {
 		t.most = min(max(t.most, t.sumGone())+amount, t.Paid)
+		t.mayReplace(amount)
 		return
 	}
-	needed := min(t.sumGone()-t.sumPending()+amount, t.Paid)
-	t.least, t.most = max(t.least, needed), max(t.most, needed)
+	least, most := w.findPromise(t)
+	needed := t.sumGone() - t.sumPending() + amount
+	before := t.replaced
+	t.replace(min(max(needed-t.mayBeReplaced-most, 0), amount))
+	t.mayReplace(min(max(needed-least, 0), amount) - (t.replaced - before))
+	needed -= t.replaced - before
+	t.least, t.most = max(t.least, min(needed-t.mayBeReplaced, t.Paid)), max(t.most, min(needed, t.Paid))
 }
 
 // findPromise returns the bounds of a payment's promise. All of an extra payment or a refused order must go back.
 func (w *world) findPromise(t *trade) (least, most int64) {
 	switch o := t.order; {
-	case !o.refusedAt.IsZero() || !slices.Contains(w.findPaying(o), t):
+	case !o.refusedAt.IsZero() || !w.isPaying(t):
 		return t.Paid, t.Paid
 	case o.decision == soldOut: // The shop does not know whether its refusal arrived.
 		return t.least, t.Paid
@@ -78,11 +83,12 @@ func (w *world) findPromise(t *trade) (least, most int64) {
 }
 
 // sumReturned adds up everything that counts against a payment's promise. That includes disputes, and for the order's
-// own payment what its extra payments have lost beyond their amounts.
+// own payment what its buyer's extra payments in the same currency have lost beyond their amounts.
 func (w *world) sumReturned(t *trade) int64 {
 	returned := t.sumGone() + t.Disputed
 	for _, extra := range t.order.payments() {
-		if beyond := extra.transferred - extra.Kept(); extra != t && beyond > 0 && slices.Contains(w.findPaying(t.order), t) {
+		isComparable := extra != t && extra.isProven() && extra.currency() == t.currency()
+		if beyond := extra.transferred - extra.Kept(); isComparable && beyond > 0 && w.isPaying(t) {
 			returned += beyond
 		}
 	}
@@ -93,7 +99,7 @@ func (w *world) sumReturned(t *trade) int64 {
 func (w *world) findDebt(t *trade) (least, most int64) {
 	least, most = w.findPromise(t)
 	returned := w.sumReturned(t)
-	return max(least-returned, 0), max(most-returned, 0)
+	return max(least-returned, 0), max(most-returned+t.mayBeReplaced, 0)
 }
 
 // isAnnounced reports whether webhooks or statements have told payonce all that happened to an order's payments.
@@ -112,8 +118,8 @@ func (w *world) isInformed(t *trade, shown operator.Account) bool {
 func (w *world) findChargeID(t *trade) string {
 	for _, row := range queryAll[[]string](t.order.shop.installation.db, `
 		SELECT ARRAY[movement_id, provider, coalesce(trade_no, ''), coalesce(number, '')]::text[] FROM payments.movements
-		 WHERE merchant = $1 AND order_id = $2 AND kind = 'charge' AND status = 'succeeded'
-		 ORDER BY trade_no = $3 IS NOT TRUE`, t.order.shop.name, t.order.id, t.TradeNo) {
+		 WHERE merchant IN ($1, $4) AND order_id = $2 AND kind = 'charge' AND status = 'succeeded'
+		 ORDER BY trade_no = $3 IS NOT TRUE`, t.order.shop.name, t.order.id, t.TradeNo, t.order.shop.account) {
 		if t.BelongsTo(row[1], row[2], row[3]) {
 			return row[0]
 		}
@@ -121,11 +127,14 @@ func (w *world) findChargeID(t *trade) string {
 	return ""
 }
 
-// readAccount returns a payment's account as the order's page shows it. It is empty for an unknown payment.
+// readAccount returns a payment's account in payonce. It is empty for an unknown payment.
 func (w *world) readAccount(t *trade) operator.Account {
 	id := w.findChargeID(t)
 	if id == "" {
 		return operator.Account{}
 	}
-	return w.readPage(t.order).FindAccount(id)
+	db := t.order.shop.installation.db
+	db.syncClock()
+	return queryAll[operator.Account](db, `
+		SELECT to_jsonb(payments.get_account(merchant, movement_id)) FROM payments.movements WHERE movement_id = $1`, id)[0]
 }

@@ -37,6 +37,10 @@ var actionKinds = []struct {
 	{"wait", []int{2, 5}},
 }
 
+// themeKinds are the kinds of action that only a theme enables.
+var themeKinds = slices.Concat(fulfilmentKinds, backOfficeKinds, failoverKinds, renewalKinds, transferKinds,
+	outageKinds, rejectionKinds, returnKinds, bookingKinds)
+
 // choice names an action by its kind and by what it applies to.
 type choice struct{ kind, target string }
 
@@ -66,7 +70,7 @@ func (w *world) choose(c *choice, r *rand.Rand) func(*rand.Rand) {
 				lots = append(lots, slices.Repeat([]string{kind.name}, w.weights[kind.name])...)
 			}
 		}
-		for _, kind := range slices.Concat(fulfilmentKinds, backOfficeKinds, failoverKinds, renewalKinds, transferKinds, outageKinds, rejectionKinds, returnKinds) {
+		for _, kind := range themeKinds {
 			if len(possible[kind]) > 0 {
 				lots = append(lots, slices.Repeat([]string{kind}, w.weights[kind])...)
 			}
@@ -94,6 +98,7 @@ func (w *world) listActions() actions {
 	w.addOutageActions(a)
 	w.addRejectionActions(a)
 	w.addReturnActions(a)
+	w.addBookingActions(a)
 	for _, t := range w.trades {
 		a.addIf(t.awaitsFunds(), "end bank debit", t.name, func(r *rand.Rand) {
 			action := pick(r, "debit_succeeds", "debit_fails")
@@ -123,9 +128,10 @@ func (w *world) listActions() actions {
 
 func (w *world) addShopActions(a actions) {
 	for _, o := range w.orders {
-		open := !o.view.confirmed && !o.view.closed && o.cancelledAt.IsZero()
-		a.addIf(open, "charge", o.String(), func(r *rand.Rand) { w.chargeBy(o, pick(r, w.methods...)) })
-		a.addIf(!open, "charge a finished order", o.String(), func(r *rand.Rand) { w.chargeBy(o, pick(r, w.methods...)) })
+		open := o.isOpen()
+		charge := func(r *rand.Rand) { w.chargeBy(o, pick(r, w.methods...)) }
+		a.addIf(open, "charge", o.String(), charge)
+		a.addIf(!open && !o.isUnknown, "charge a finished order", o.String(), charge)
 		a.addIf(open && o.created, "cancel", o.String(), func(*rand.Rand) { w.cancel(o) })
 		refunded := w.singleRefund && slices.ContainsFunc(w.intents, func(i *intent) bool { return i.order == o && i.op == opRefund })
 		a.addIf(o.view.payment != nil && o.shop.refunds < 3 && !refunded, "refund", o.String(), func(r *rand.Rand) { w.refund(o, r) })

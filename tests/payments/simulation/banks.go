@@ -70,6 +70,9 @@ func (w *world) refundInDashboard(t *trade, amount int64) bool {
 	if t.Provider == alipay || t.Provider == wechat {
 		refund = w.psp.RefundInWalletDashboard
 	}
+	if amount >= price-t.Refunded && w.awaitsFirstReport(t) {
+		return false
+	}
 	before := t.decisions
 	w.payDebtFirst(t, amount)
 	if refund(t.Provider, t.TradeNo, amount) != nil {

@@ -92,7 +92,7 @@ func (w *world) useOffer(o *offer, t *trade, action string) bool {
 
 // act performs an action on a trade at the provider, and reports whether the trade's state allowed it.
 func (w *world) act(actor string, t *trade, action string) bool {
-	if w.psp.Act(t.Provider, t.TradeNo, action) != nil {
+	if w.awaitsFirstReport(t) || w.psp.Act(t.Provider, t.TradeNo, action) != nil {
 		return false
 	}
 	switch action {

@@ -255,6 +255,7 @@ func (w *world) send(i *intent) {
 	w.checkResponse(i)
 	checkReservation()
 	if len(i.last.NextAction) > 0 {
+		w.checkOffer(i)
 		if t := w.tradeBehind(i.last.NextAction); t != nil && i.method.direct {
 			t.debit = sent // an earlier request may have opened the trade without confirming it
 		}

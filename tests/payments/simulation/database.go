@@ -63,6 +63,7 @@ type database struct {
 	t                     *testing.T
 	owner                 *pgx.Conn
 	pool                  *pgxpool.Pool // with the rights of payonce_app
+	staffPool             *pgxpool.Pool // with the rights of the owner
 	link                  link          // between the pool and the database
 	desk                  *operator.Desk
 	tables                []string // the tables that are empty after the migrations
@@ -92,8 +93,9 @@ func newDatabase(t *testing.T) *database {
 	}
 	d.prepareBackups()
 	d.pool = openPool(t, made.AppURL, d.link.attach)
+	d.staffPool = openPool(t, made.URL, func(*pgx.ConnConfig) {})
 	var err error
-	d.desk, err = operator.New(t.Context(), openPool(t, made.URL, func(*pgx.ConnConfig) {}), api.Stored)
+	d.desk, err = operator.New(t.Context(), d.staffPool, api.Stored)
 	require.NoError(t, err)
 	return d
 }

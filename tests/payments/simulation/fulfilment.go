@@ -75,6 +75,7 @@ type fulfilment struct {
 	closedCases int
 	// observed is the order's latest state that the checker has read.
 	observed observation
+	screens  screens
 }
 
 // orderState has the fields of an order that the shop reads.
@@ -179,6 +180,8 @@ func (w *world) findPaying(o *order) []*trade {
 	}
 	return nil
 }
+
+func (w *world) isPaying(t *trade) bool { return slices.Contains(w.findPaying(t.order), t) }
 
 // fulfilOnEvent is the shop's webhook. It keeps no record of events, and reports whether the event may be acknowledged.
 func (w *world) fulfilOnEvent(s *shop, e event) bool {

@@ -44,7 +44,7 @@ SELECT jsonb_build_object('order_id', o.order_id, 'deliverable', (payments.deriv
                  FROM (SELECT array_agg(m.provider) || replace(o.status, 'processing', 'paid'),
                               bool_or(m.due_at IS NOT NULL)
                          FROM payments.movements AS m
-                        WHERE m.order_id = o.order_id AND m.kind = 'charge') AS l (words, is_due)),
+                        WHERE m.order_id = o.order_id AND m.kind = 'charge' AND m.held IS NULL) AS l (words, is_due)),
        'windows', (SELECT count(*) FROM payments.list_recoveries()))
   FROM payments.orders AS o, payments.get_account(o.merchant, o.paid_charge_id) AS a ORDER BY o.order_id`
 
@@ -81,6 +81,9 @@ func (w *world) checkShipment(o *order) {
 		return
 	}
 	t := paying[0]
+	if t.mustBeHeld() {
+		w.violatef("fulfilment/shipped_unpaid", "%s is shipped for %s, which matches no request", o, t.name)
+	}
 	isDisputed := t.Disputed > 0 && !t.disputeLost
 	if isKnown := w.isReported(t) && (t.Provider == stripe || t.Refunded == 0 || !w.mayHaveAppliedLate(o)); isKnown &&
 		(t.left() <= 0 || isDisputed) {
@@ -140,6 +143,7 @@ func (w *world) settleFulfilment() {
 	}
 	if !w.aborted {
 		w.checkFinalStatuses(in)
+		w.checkBookings(in)
 	}
 }
 
@@ -167,10 +171,12 @@ func (w *world) findUnfulfilled(o *order) *trade {
 	rules, paying := ledger.Rules{Statements: true, Unmarked: w.walletRules.OmitPassback}, w.findPaying(o)
 	for _, t := range o.payments() {
 		isPaying := slices.Contains(paying, t)
-		isSettled := isPaying && o.shipments > 0 || w.sumReturned(t) >= t.Paid
+		isSettled := isPaying && o.shipments > 0 || w.sumReturned(t) >= t.Paid || w.isLeftAlone(t)
 		if !isSettled && !slices.ContainsFunc(cases, func(c ledger.Case) bool {
-			return t.Paid < price && c.IsOpen("amount_mismatch") ||
-				isPaying && c.IsOpen(undeliveredKinds...) || !isPaying && rules.ReportsExcess(c, &t.Payment)
+			if t.mustBeHeld() {
+				return c.IsOpen(heldKinds...) && c.Detail.TradeNo == t.TradeNo
+			}
+			return isPaying && c.IsOpen(undeliveredKinds...) || !isPaying && rules.ReportsExcess(c, &t.Payment)
 		}) {
 			return t
 		}

@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -13,9 +14,25 @@ import (
 	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
+// readPage returns what the console shows of an order. It adds the payments that came while the order was unknown, and
+// their cases, which are filed under the provider account.
 func (w *world) readPage(o *order) operator.Order {
-	o.shop.installation.db.syncClock()
-	page, err := o.shop.installation.db.desk.Order(w.t.Context(), o.shop.name, o.id)
+	in := o.shop.installation
+	in.db.syncClock()
+	page, err := in.db.desk.Order(w.t.Context(), o.shop.name, o.id)
+	if !slices.ContainsFunc(o.trades, func(t *trade) bool { return t.isUnrequested }) {
+		require.NoError(w.t, err)
+		return page
+	}
+	if !errors.Is(err, operator.ErrNotFound) {
+		require.NoError(w.t, err)
+	}
+	for _, b := range listBookings(in, o.id) {
+		if b.Merchant != page.Merchant || page.ID == "" {
+			page.Payments = append(page.Payments, b.Account)
+		}
+	}
+	page.Cases, err = in.db.desk.Cases(w.t.Context(), operator.CaseFilter{OrderID: o.id, Limit: 100})
 	require.NoError(w.t, err)
 	return page
 }
@@ -54,8 +71,7 @@ func (w *world) writeOff(o *order, id int64) {
 	w.logf("staff close a case of %s", o)
 	for _, c := range w.readAccountCase(o, id) {
 		if t := w.findPayment(o, c.State.ChargeID); t != nil && c.State.AtStake > 0 {
-			w.notef("that writes off %d of %s", c.State.AtStake, t.name)
-			t.writtenOff[id] = c.State.AtStake
+			w.noteWriteOff(t, id, c.State.AtStake)
 		}
 	}
 	w.useDesk(o, func(desk *operator.Desk, _ operator.Order) error {
@@ -69,10 +85,7 @@ func (w *world) useDesk(o *order, act func(*operator.Desk, operator.Order) error
 	in := o.shop.installation
 	in.db.syncClock()
 	stop := w.checkInMeanwhile(in)
-	shown, err := in.db.desk.Order(w.t.Context(), o.shop.name, o.id)
-	if err == nil {
-		err = act(in.db.desk, shown)
-	}
+	err := act(in.db.desk, w.readPage(o))
 	stop()
 	require.NoError(w.t, err)
 	o.touch()
@@ -147,10 +160,10 @@ func (w *world) deliverByHand(t *trade) {
 		if outcome != operator.OrderDelivered {
 			return err
 		}
-		for left := shown.WrittenOff; page.Hold.Amount <= left && len(t.writtenOff) > 0; {
+		for left := shown.WrittenOff; page.Hold.Amount <= left-shown.Replaced && len(t.writtenOff) > 0; {
 			latest := slices.Max(slices.Collect(maps.Keys(t.writtenOff)))
 			left -= t.writtenOff[latest]
-			delete(t.writtenOff, latest)
+			t.undo(latest)
 		}
 		if t.isShown = false; isInformed {
 			t.least, t.most = min(t.least, t.sumGone()+t.Stranded), min(t.most, t.sumGone()+t.Stranded)

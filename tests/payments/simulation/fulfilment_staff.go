@@ -34,14 +34,7 @@ func (w *world) addFulfilmentActions(a actions) {
 			w.logf("the buyer of %s opens the status page", o)
 			w.syncOrder(o)
 		})
-		a.addIf(o.created && o.decision == undecided, staffRefuse, o.String(), func(*rand.Rand) {
-			w.logf("staff decide against %s", o)
-			w.markSoldOut(o)
-			if !w.refuse(o) {
-				w.disarmFaults()
-				w.refuse(o)
-			}
-		})
+		a.addIf(o.created && o.decision == undecided, staffRefuse, o.String(), func(*rand.Rand) { w.refuseByHand(o) })
 		for _, t := range w.findPaying(o) {
 			a.addIf(t.left() > 0, staffRefund, o.String(), func(r *rand.Rand) { w.refundByHand(t, w.pickReturn(t, r)) })
 			a.addIf(t.left() > 0, staffRepay, o.String(), func(r *rand.Rand) { w.repayByHand(t, r) })
@@ -65,11 +58,21 @@ func (w *world) addFulfilmentActions(a actions) {
 	}
 }
 
+// refuseByHand refuses an order. If it was shipped, the goods have come back.
+func (w *world) refuseByHand(o *order) {
+	w.logf("staff decide against %s", o)
+	w.markSoldOut(o)
+	if o.shipments = 0; !w.refuse(o) {
+		w.disarmFaults()
+		w.refuse(o)
+	}
+}
+
 // isAtRest reports whether no refund of the payment can be on its way. Only then may staff combine a bank transfer
 // with refunds, because the provider cannot keep their sum within the payment.
 func (w *world) isAtRest(t *trade) bool {
 	status, state := w.requestOrder(t.order, http.MethodGet, "")
-	return status == http.StatusOK && state.Refunding == 0 &&
+	return (status == http.StatusOK || !t.order.created) && state.Refunding == 0 &&
 		len(w.timers)+len(t.PendingRefunds)+len(t.OpenRefunds) == 0
 }
 

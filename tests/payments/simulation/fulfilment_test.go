@@ -44,7 +44,7 @@ func TestBrokenRulesOfFulfilmentAreFound(t *testing.T) {
 		l.requireFoundIn(t, newFulfilmentHistory, m, relevant)
 	}
 	check(meetsRefunds, mutation{
-		"a returned payment is not delivered", "describe_payment", "= 0 THEN 'returned'", "= 0 THEN NULL",
+		"a returned payment is not delivered", "decide_delivery", "= 0 THEN 'returned'", "= 0 THEN NULL",
 		"shipped_returned", 242,
 	})
 	check(meetsDisputes, mutation{

@@ -86,11 +86,17 @@ func newHistory(seed uint64) history {
 	return h
 }
 
-// newAnyHistory gives a quarter of the seeds returnsTheme, and leaves the others to newHistory. Regression seeds and
-// seeded bugs name the function that made their history, so a new theme here does not change them.
+// newAnyHistory gives a quarter of the seeds returnsTheme, a quarter bookingsTheme, and 5% fulfilmentTheme. It leaves
+// the others to newHistory. Regression seeds and seeded bugs name the function that made their history, so a new theme
+// here does not change them.
 func newAnyHistory(seed uint64) history {
 	if chance(newRandom(seed, "returns theme"), 0.25) {
 		return newReturnsHistory(seed)
+	}
+	if roll := newRandom(seed, "bookings theme").IntN(15); roll < 5 {
+		return newBookingsHistory(seed)
+	} else if roll == 5 {
+		return newFulfilmentHistory(seed)
 	}
 	return newHistory(seed)
 }
@@ -108,6 +114,8 @@ func (h history) setup() setup {
 		return s.withFulfilment(h.seed)
 	case returnsTheme:
 		return s.withReturns(h.seed)
+	case bookingsTheme:
+		return s.withBookings(h.seed)
 	case backOfficeTheme:
 		return s.withBackOffice(h.seed)
 	case failoverTheme:
@@ -217,6 +225,7 @@ func (w *world) settle() {
 		if !w.aborted {
 			w.checkFinalState(in)
 			w.checkFinalStatuses(in)
+			w.checkBookings(in)
 		}
 	}
 }

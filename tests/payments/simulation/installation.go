@@ -24,6 +24,7 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 	"github.com/payonce/payonce/internal/reconciliation"
 	"github.com/payonce/payonce/internal/server"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // No request leaves the process: these hosts only select a handler.
@@ -170,10 +171,11 @@ func (w *world) reconcile(in *installation) int {
 }
 
 const statesSQL = `
-SELECT ARRAY[kind, merchant || '/' || order_id, movement_id, status, provider || ' ' || amount]::text[]
+SELECT ARRAY[kind, merchant || '/' || order_id, movement_id, status, provider || ' ' || amount, merchant,
+             order_id]::text[]
   FROM (SELECT * FROM payments.movements ORDER BY created_at) AS m
 UNION ALL
-SELECT ARRAY['order', merchant || '/' || order_id, '', status, '']::text[]
+SELECT ARRAY['order', merchant || '/' || order_id, '', status, '', merchant, order_id]::text[]
   FROM (SELECT * FROM payments.orders ORDER BY created_at) AS o`
 
 // recordTransitions adds status changes to the timeline and the coverage report. It also checks that a success, which a
@@ -184,7 +186,8 @@ func (w *world) recordTransitions(in *installation) {
 		kind, key, status := row[0], row[1]+row[2], row[3]
 		if before := cmp.Or(in.states[key], "new"); before != status {
 			in.states[key] = status
-			o := w.orders[slices.IndexFunc(w.orders, func(o *order) bool { return o.String() == row[1] })]
+			o := w.findOrder(in.shopOfCase(ledger.Case{Merchant: row[5]}), row[6])
+			require.NotNil(w.t, o, "no shop has the order %s", row[1])
 			o.touch()
 			w.count("state", kind, status)
 			w.count("transition", kind, before, "->", status)
@@ -215,6 +218,11 @@ func (w *world) importStatements(s *shop) {
 			}
 		}
 	}
+	for _, t := range w.trades {
+		year, month, date := t.paidAt.In(statementZones[t.Provider]).Date()
+		isRead := read[t.Provider+time.Date(year, month, date, 0, 0, 0, 0, time.UTC).String()]
+		t.isListed = t.isListed || isRead && t.order.shop == s
+	}
 }
 
 var statementZones = map[string]*time.Location{
@@ -229,9 +237,7 @@ func (s *shop) books() *reconciliation.Books {
 func (w *world) importStatement(s *shop, provider string, date time.Time) error {
 	books := s.books()
 	if provider == twoctwop {
-		file := strings.NewReader(w.psp.Settlement(date.Format(time.DateOnly), currency))
-		_, err := books.Import(w.t.Context(), file, file.Size(), date)
-		return err
+		return w.importSettlements(books, date)
 	}
 	i := slices.IndexFunc(books.Providers, func(p psp.Provider) bool { return p.Name() == provider })
 	fetched, err := books.Fetch(w.t.Context(), books.Providers[i:i+1], date)
@@ -239,6 +245,20 @@ func (w *world) importStatement(s *shop, provider string, date time.Time) error 
 		if !errors.Is(f.Err, psp.ErrStatementLater) {
 			err = errors.Join(err, f.Err)
 		}
+	}
+	return err
+}
+
+// importSettlements imports 2C2P's files of a day. Each currency has its own.
+func (w *world) importSettlements(books *reconciliation.Books, date time.Time) (err error) {
+	currencies := []string{currency}
+	if slices.ContainsFunc(w.trades, func(t *trade) bool { return t.Paid > 0 && t.currency() == otherCurrency }) {
+		currencies = append(currencies, otherCurrency)
+	}
+	for _, each := range currencies {
+		file := strings.NewReader(w.psp.Settlement(date.Format(time.DateOnly), each))
+		_, failed := books.Import(w.t.Context(), file, file.Size(), date)
+		err = errors.Join(err, failed)
 	}
 	return err
 }

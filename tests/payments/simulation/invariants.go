@@ -20,7 +20,8 @@ func (w *world) checkDebit(t *trade) {
 		w.violateOrderf(t.order, "double_debit/bank_debit", "%s was debited while its bank debit was in progress", t.order)
 	}
 	for _, other := range t.order.payments() {
-		if other != t && other.debit != nil && other.Kept() > 0 && !other.overdue && !t.overdue {
+		isKept := other.Kept() > 0 && !other.isDecided()
+		if other != t && other.debit != nil && isKept && !other.overdue && !t.overdue {
 			kind := "payment_code"
 			if t.Provider == stripe && other.Provider == stripe {
 				kind = stripe
@@ -69,11 +70,12 @@ func (w *world) checkResponse(i *intent) {
 		// moved" is still correct then. It describes only the request's own attempts, and may have been stored before
 		// the transfer was made.
 		onlyTransferred := i.transferred && i.moved == i.overdue+1
-		if i.moved > i.overdue && !onlyTransferred && !w.refundedOnlyExtraPayment(i) {
+		if i.moved > i.overdue && !onlyTransferred && !i.mayEndUnmatched() && !w.refundedOnlyExtraPayment(i) {
 			w.violateOrderf(i.order, "false_denial/"+i.op+"/"+i.provider(), "%s got %s after its money had moved", i.name, i.last)
 		}
 	}
-	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) && !w.wouldDebitAgain(i) && !w.mustWait(i) {
+	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) && !w.wouldDebitAgain(i) &&
+		!w.mustWait(i) && !w.awaitsStaff(i.order) {
 		w.violateOrderf(i.order, "needless_block/"+i.provider(), "%s is blocked, although nothing can debit its buyer", i.order)
 	}
 	// A refusal closes a confirmed order if lost commits have made it unpaid. Its payment is then an extra one.
@@ -86,11 +88,13 @@ func (w *world) checkResponse(i *intent) {
 	if i.last.Problem == "recovery_in_progress" && !w.suspectsLoss() && (i.op != opRefund || !w.metFault(i)) {
 		w.violateOrderf(i.order, "needless_block/recovery", "%s has to wait, although the operator has declared that nothing was lost", i.name)
 	}
-	i.order.mayBlock = i.order.mayBlock || i.method.direct || i.last.code == 0
+	i.order.mayBlock = i.order.mayBlock || i.method.direct || i.last.code == 0 ||
+		i.last.Problem == "outcome_unknown" && i.last.ProviderCode == "earlier_payment"
 	if i.last.Status != "succeeded" {
 		return
 	}
-	if i.op == opCharge && len(i.order.payments()) == 0 || i.op == opRefund && i.moved == 0 && !i.bounced && i.amount != price {
+	isPaid := slices.ContainsFunc(i.order.payments(), func(t *trade) bool { return !t.mustBeHeld() })
+	if i.op == opCharge && !isPaid || i.op == opRefund && i.moved == 0 && !i.bounced && i.amount != price {
 		w.violateOrderf(i.order, "false_success/"+i.op+"/"+i.provider(), "%s succeeded, but no money moved", i.name)
 	}
 }
@@ -145,7 +149,7 @@ func (w *world) checkPayment(o *order, chargeID string) {
 		}
 	}
 	switch t := o.view.payment; {
-	case t == nil || t.Paid != price:
+	case t == nil || t.mustBeHeld():
 		w.violateOrderf(o, "confirmed_unpaid/"+charge.Provider, "%s is confirmed by a charge that its buyer did not pay", o)
 	case !o.cancelledAt.IsZero() && cmp.Or(t.submittedAt, t.paidAt).After(o.cancelledAt):
 		w.violateOrderf(o, "confirmed_after_cancel/"+t.Provider, "%s is confirmed by a payment %s after its cancel", o, t.paidAt.Sub(o.cancelledAt))

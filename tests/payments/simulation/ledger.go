@@ -47,6 +47,11 @@ func (o *order) String() string { return o.shop.name + "/" + o.id }
 // its order.
 func (o *order) subject() string { return "Tea " + o.shop.name + " " + o.id }
 
+// isOpen reports whether the shop would charge the order.
+func (o *order) isOpen() bool {
+	return !o.isUnknown && !o.view.confirmed && !o.view.closed && o.cancelledAt.IsZero()
+}
+
 func (o *order) payments() []*trade {
 	return slices.DeleteFunc(slices.Clone(o.trades), func(t *trade) bool { return t.Paid == 0 })
 }
@@ -68,6 +73,13 @@ type trade struct {
 	hasVoucher bool
 	// isShort means that the buyer has transferred only a part of the amount. The ledger has no entry for that.
 	isShort bool
+	// isUnrequested means that another program asked for the payment. isAmountUnknown means that the provider does not
+	// say what the buyer has paid.
+	isUnrequested, isAmountUnknown bool
+	// isListed means that the shop has imported the statement with the payment.
+	isListed bool
+	// isRefundAsked means that staff have told payonce to refund the payment, from its case.
+	isRefundAsked bool
 	// wasSentBack means that the buyer's bank has sent a successful refund back to the provider.
 	wasSentBack bool
 	// transferred is what the operator has repaid outside the provider.
@@ -155,6 +167,7 @@ func (w *world) readLedger() {
 			t.unannounced, t.doubtful = t.unannounced+more, t.doubtful+more
 		case more > 0 && w.cause.shop != nil && !w.cause.postponed:
 			w.checkSent(t)
+			w.checkHeldRefund(t)
 			if t.staffRefunded && !w.isReported(t) { // payonce may hear of the portal's refund while this one runs.
 				t.doubtful += more
 			}

@@ -131,6 +131,8 @@ const webhookLifetime = 3 * day
 
 func (h *webhook) expired() bool { return clock.Now().Sub(h.created) > webhookLifetime }
 
+func (h *webhook) isFor(s *shop) bool { return h.URL == s.notifyURL(h.Provider) }
+
 // Enqueue implements pspsim.Driver.
 func (w *world) Enqueue(event pspsim.Webhook) {
 	h := &webhook{Webhook: event, name: w.newName("event"), created: clock.Now()}

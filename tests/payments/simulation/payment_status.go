@@ -50,7 +50,9 @@ func (w *world) checkFinalStatuses(in *installation) {
 		}
 		var kept int64
 		for _, t := range o.payments() {
-			kept += t.Paid - t.sumRefunded() - t.Disputed - t.transferred
+			if !w.isLeftAlone(t) && !w.hasNoOrder(t) {
+				kept += t.Paid - t.sumRefunded() - t.Disputed - t.transferred
+			}
 		}
 		isFalse := map[string]bool{
 			"refunded": kept > 0 || len(o.payments()) == 0, "closed": kept > 0, "unpaid": kept > 0,

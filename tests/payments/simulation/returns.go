@@ -70,12 +70,8 @@ func (s setup) withReturns(seed uint64) setup {
 		s.weights["charge"], s.weights["pay"] = 24, 16
 	}
 	s.faults = append(s.faults, "pending")
-	s.methods, s.refundDeclines, s.rejectsRefunds = nil, map[string]string{}, chance(r, 0.6)
-	for _, provider := range s.providers {
-		s.methods = append(s.methods, listMethods(provider, methods)[0], pick(r, listMethods(provider, methods)...))
-		lowBalance := lowBalanceDeclines[provider]
-		s.refundDeclines[provider] = pick(r, lowBalance, lowBalance, pick(r, finalDeclines[provider]...))
-	}
+	s.rejectsRefunds = chance(r, 0.6)
+	s.offerMethods(r, methods)
 	if s.weights[payLess] > 0 && slices.Equal(s.providers, []string{stripe}) {
 		s.methods = slices.DeleteFunc(listMethods(stripe, methods), func(m method) bool { return m.direct })
 		s.weights[payLess] = 24
@@ -83,6 +79,16 @@ func (s setup) withReturns(seed uint64) setup {
 	s.holdsRefunds = chance(r, 0.6)
 	s.weights[bounceRefund], s.weights[transferShort] = pick(r, 0, 12), pick(r, 0, 24)
 	return s
+}
+
+// offerMethods picks two methods of each provider, and the code with which that provider declines refunds.
+func (s *setup) offerMethods(r *rand.Rand, from []method) {
+	s.methods, s.refundDeclines = nil, map[string]string{}
+	for _, provider := range s.providers {
+		s.methods = append(s.methods, listMethods(provider, from)[0], pick(r, listMethods(provider, from)...))
+		lowBalance := lowBalanceDeclines[provider]
+		s.refundDeclines[provider] = pick(r, lowBalance, lowBalance, pick(r, finalDeclines[provider]...))
+	}
 }
 
 var lowBalanceDeclines = map[string]string{
@@ -243,6 +249,7 @@ func (w *world) workOnCase(o *order, c operator.Case, r *rand.Rand) {
 	case action == casetext.RefundExtra:
 		w.useDesk(o, func(desk *operator.Desk, _ operator.Order) error {
 			outcome, _, err := desk.RefundExtra(w.t.Context(), c, c.State.Returned, "staff")
+			t.isRefundAsked = t.isRefundAsked || outcome == operator.ExtraQueued
 			w.notef("staff refund the extra payment: %s", outcome)
 			return err
 		})
@@ -259,7 +266,7 @@ func (w *world) reopenCase(t *trade, id int64) {
 		return err
 	})
 	amount := t.unrecorded[id]
-	delete(t.writtenOff, id)
+	t.undo(id)
 	delete(t.unrecorded, id)
 	if amount > 0 {
 		w.transfer(t, amount, nil)

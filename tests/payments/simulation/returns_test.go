@@ -29,7 +29,8 @@ func TestBrokenRulesOfAccountsAreFound(t *testing.T) {
 	})
 	check(isAtStripe(payLess), mutation{
 		"only the right amount pays an order", "match_attempt",
-		"(p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)", "false", "confirmed_unpaid", 58,
+		"WHEN (p_evidence.amount, p_evidence.currency) <> (v_charge.amount, v_charge.currency)", "WHEN false",
+		"confirmed_unpaid", 58,
 	})
 	check(isAtStripe(clearMetadata), mutation{
 		"a stored ID says whose an object is", "find_charge",
@@ -56,7 +57,7 @@ func TestBrokenRulesOfAccountsAreFound(t *testing.T) {
 		"account/false_debt", 14,
 	})
 	check(paysTwice, mutation{
-		"an extra payment is listed", "describe_payment", "+ v_account.awaited", "", "owed/unlisted", 73,
+		"an extra payment is listed", "decide_debt", "+ p_sums.awaited", "", "owed/unlisted", 73,
 	})
 	check(refuses, mutation{
 		"a refused order is listed", "list_debts", "r.owed > 0", "r.owed > 0 AND r.refusal IS NULL", "owed/unlisted", 21,
@@ -68,3 +69,9 @@ func TestBrokenRulesOfAccountsAreFound(t *testing.T) {
 
 // In this history, the rest of a short transfer arrives before payonce has queried its charge.
 func TestRegressionSeedsOfReturns(t *testing.T) { requirePassing(t, newReturnsHistory, 22, 140500547) }
+
+// In these histories, a buyer pays too little at Stripe. In the first two, that payment is refunded and disputed. In
+// the last, the buyer then pays by card.
+func TestRegressionSeedsOfShortPayments(t *testing.T) {
+	requirePassing(t, newReturnsHistory, 210500377, 771830003, 771830379)
+}

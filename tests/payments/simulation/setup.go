@@ -122,6 +122,8 @@ type setup struct {
 type orderPlan struct {
 	items    bool
 	lifetime time.Duration
+	// isUnknown means that the shop never tells payonce of the order.
+	isUnknown bool
 }
 
 func newSetup(seed uint64) setup {

@@ -23,8 +23,9 @@ var (
 	shrinks   = flag.Uint("shrinks", 3, "number of different violations to shrink")
 	timelines = flag.Bool("timelines", false, "print the timeline of every history")
 	losses    = flag.Bool("losses", false, "skip the seeds whose database never loses commits")
-	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits, failovers, outages, renewals or transfers; fulfilment and returns apply to every seed")
-	only      = flag.String("only", "", "print only the timelines of violations that match this expression")
+	themes    = flag.String("theme", "", "skip the seeds with another theme than this: back-office, direct-debits, "+
+		"failovers, outages, renewals or transfers; fulfilment, returns and bookings apply to every seed")
+	only = flag.String("only", "", "print only the timelines of violations that match this expression")
 )
 
 func TestMain(m *testing.M) {
@@ -34,15 +35,18 @@ func TestMain(m *testing.M) {
 	pgtest.Main(m)
 }
 
+// forcedThemes are the themes that -theme gives to every seed.
+var forcedThemes = map[theme]func(uint64) history{
+	fulfilmentTheme: newFulfilmentHistory, returnsTheme: newReturnsHistory, bookingsTheme: newBookingsHistory,
+}
+
 func TestHistories(t *testing.T) {
 	require.Positive(t, *firstSeed)
 	wanted, found, l := compileFlag(t, *only), newFindings(), newLab(t)
 	for seed := *firstSeed; seed < *firstSeed+*histories; seed++ {
 		h := newAnyHistory(seed)
-		if theme(*themes) == fulfilmentTheme {
-			h = newFulfilmentHistory(seed)
-		} else if theme(*themes) == returnsTheme {
-			h = newReturnsHistory(seed)
+		if create := forcedThemes[theme(*themes)]; create != nil {
+			h = create(seed)
 		}
 		if *losses && h.setup().losses == 0 || *themes != "" && h.theme != theme(*themes) {
 			continue
@@ -94,9 +98,10 @@ func TestRegressionSeedsOfAdvice(t *testing.T) {
 // the dashboard refunds a payment while one of its refunds is queued.
 func TestRegressionSeedsOfThemes(t *testing.T) {
 	requirePassing(t, newHistory, 101000917, 101001426, 140500760, 140501457)
-	requirePassing(t, newAnyHistory, 150500043, 150500643, 150501014)
-	requirePassing(t, newAnyHistory, 20270105166) // Staff wait for a replacement that is in doubt.
-	requirePassing(t, newAnyHistory, 200500639)   // Staff make a transfer after a colleague's unrecorded one.
+	requirePassing(t, newHistory, 150500043, 150501014)
+	requirePassing(t, newHistory, 20270105166) // Staff wait for a replacement that is in doubt.
+	requirePassing(t, newReturnsHistory, 150500643)
+	requirePassing(t, newReturnsHistory, 200500639) // Staff make a transfer after a colleague's unrecorded one.
 }
 
 func requirePassing(t *testing.T, create func(uint64) history, seeds ...uint64) {
@@ -139,7 +144,7 @@ func report(t *testing.T, l *lab, h history, got result, signature string) {
 		got = l.run(h)
 	}
 	only := signature
-	if h.theme == fulfilmentTheme || h.theme == returnsTheme {
+	if forcedThemes[h.theme] != nil {
 		only += " -theme " + string(h.theme)
 	}
 	t.Errorf("%s, seed %d, %d steps\n%s\nrepeat: make simulate SIMULATE='-seed %d -histories 1 -only %s'",

@@ -68,7 +68,7 @@ func (w *world) transferAs(reference string, t *trade, amount int64, i *intent) 
 		w.backUp()
 	}
 	made := &bankTransfer{trade: t, Repayment: operator.Repayment{Reference: reference, Amount: amount, Actor: "operator", Reason: "card closed"}}
-	if w.findChargeID(t) == "" {
+	if w.findChargeID(t) == "" || w.hasNoOrder(t) {
 		w.notef("no transfer: the order's page does not show %s", t.name)
 		return
 	}

@@ -1,0 +1,46 @@
+//go:build simulation
+
+package simulation
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestBookings(t *testing.T) { runFirstSeeds(t, newBookingsHistory) }
+
+func TestBrokenRulesOfBookingsAreFound(t *testing.T) {
+	l := newLab(t)
+	check := func(relevant func(setup) bool, m mutation) { l.requireFoundIn(t, newBookingsHistory, m, relevant) }
+	has := func(kind string) func(setup) bool { return func(s setup) bool { return s.weights[kind] > 0 } }
+	disputesMismatchAt := func(provider string) func(setup) bool {
+		return func(s setup) bool {
+			return s.weights[payOtherwise] > 0 && s.weights["dispute"] > 0 && slices.Contains(s.providers, provider)
+		}
+	}
+
+	check(has(payOtherProgram), mutation{
+		"each reported payment is stored", "book_payment", "IF v_known.movement_id IS NULL AND",
+		"IF p_request.movement_id IS NULL OR v_known.movement_id IS NULL AND", "booking/missing", 5,
+	})
+	check(disputesMismatchAt(stripe), mutation{
+		"a held payment takes its refunds and disputes", "apply_event", "v_charge := v_held;", "RETURN 'recorded';",
+		"booking/(refunded|disputed)", 7,
+	})
+	check(disputesMismatchAt(twoctwop), mutation{
+		"no later report lets a held payment pay its order", "hold_payment", "v_held.held <> 'amount_mismatch'", "true",
+		"booking/held_pays", 321,
+	})
+	check(has(refundInPortal), mutation{
+		"a refund that only a statement shows is in the account", "sum_returns", "v_sums.refunded + v_listed.refunded",
+		"v_sums.refunded", "booking/refunded", 2,
+	})
+	check(has(undoWrongStatement), mutation{
+		"undoing a statement takes back its promises", "remove_provisional", "IF v_row.promised IS NULL THEN",
+		"IF true THEN", "booking/not_undone", 6,
+	})
+	check(has(refuseShipped), mutation{
+		"returned money replaces a write-off", "promise_return", "IF p_adds = 0 THEN", "IF false THEN",
+		"account/debt_forgotten", 14,
+	})
+}
