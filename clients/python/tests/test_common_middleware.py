@@ -57,7 +57,7 @@ class FastAPITest(AppTest):
                 await self.post(origin=ORIGINS[0], accept_encoding="gzip")
                 self.assertEqual(gzip.decompress(self.body), BODY)
                 await self.expect(summaries[1], origin=ORIGINS[1])
-                self.assertEqual(self.body == BODY, status != 500)
+                self.assertEqual(self.body == BODY, "replay" in summaries[1])
                 self.assertIn(("access-control-allow-origin", ORIGINS[1]), self.headers)
                 cookies = [value.partition(";")[0] for name, value in self.headers if name == "set-cookie"]
                 self.assertEqual(cookies, ["session=retry.test"])
@@ -91,6 +91,6 @@ class DjangoTest(ViewCase):
                 retry = client.post("/", HTTP_ORIGIN=ORIGINS[1])
                 self.assertEqual((gzip.decompress(first.content), "sessionid" in first.cookies), (BODY, status != 500))
                 summary = summarize(retry.status_code, "Idempotency-Replayed" in retry, retry.content)
-                self.assertEqual((summary, retry.content == BODY), (summaries[1], status != 500))
+                self.assertEqual((summary, retry.content == BODY), (summaries[1], "replay" in summaries[1]))
                 self.assertEqual(retry["Access-Control-Allow-Origin"], ORIGINS[1])
                 self.assertEqual(list_traced_statuses(exporter), [summary[:3] for summary in summaries])
