@@ -52,7 +52,7 @@ overhead: ## Measure in a minute how much latency the guard adds here; needs onl
 .PHONY: test-all
 test-all: test test-unit test-slow test-nightly test-pooler matrix simulate test-race ## Run all tests except on Docker and Citus, and install what they need
 	@scripts/test.sh other-race
-	@scripts/test.sh matrix -run TestPreviousRelease
+	@scripts/test.sh matrix -tags matrix,nightly -run TestPreviousRelease
 
 .PHONY: test-unit
 test-unit: ## Run the other fast tests: commands, console, proxy, statements, the guard's model

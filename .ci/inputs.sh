@@ -19,11 +19,15 @@ list_ignored() {
     case $subject in
     manual | quickstart) return ;;
     lint) others=(':(glob)*.md' ':(glob)docs/**/*.'{md,png}) ;; # docs also has Go tests and the site's scripts.
-    examples) others=("${prose[@]}" "$console") ;;
-    server | upgrade) others+=("${packages[@]}" examples) ;;
-    payments | simulation | race) others+=("${packages[@]}" examples "$console") ;;
+    # The tests of these two steps read many pages. Those of the next ones read only the pages that are excluded here.
+    examples) others=("$console") ;;
+    server) others=("${packages[@]}" bench examples) ;;
+    upgrade) others+=("${packages[@]}" examples ':(exclude)docs/upgrading.md') ;;
+    payments) others+=("${packages[@]}" examples "$console" ':(exclude)docs/limits.md') ;;
+    simulation | race) others+=("${packages[@]}" examples "$console") ;;
     guard)
         others+=("${packages[@]}" examples "$console" "${payment_api[@]}" "${adapters[@]}" tests/{packages,payments})
+        others+=(':(exclude)docs/'{sql,reference/sql-calls}.md)
         ;;
     proxy) others+=(clients/{java,node,python} "$console") ;; # The service behind the proxy is the Go app.
     go | java | node | python) others+=("${packages[@]}" "$console" "${payment_api[@]}" "${adapters[@]}") ;;

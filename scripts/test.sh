@@ -147,7 +147,7 @@ other-race)
 matrix)
     # The fault matrix runs beside no other tests, because its leases are short. Within its folder, `go test` prints its table.
     build_program
-    go -C tests/packages/matrix test -count=1 -vet=off -timeout 90m -tags matrix -run '^TestMatrix' "$@"
+    go -C tests/packages/matrix test -count=1 -vet=off -timeout 90m -tags matrix "$@"
     ;;
 simulation)
     simulate 1 100 -run "^($change_simulations)"

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -16,33 +15,30 @@ const (
 	shardingFolder    = "tests/payments/sharding"
 )
 
-// subjects are the packages and the proxy. Each has a pattern for the names of its conformance tests, and one for the
-// start of its conformance targets and matrix apps.
-var subjects = []struct{ name, tests, targets string }{
-	{"go", "Go([A-Z]|$)", "go"},
-	{"java", "Java", "java|spring"},
-	{"node", "Node", "node|express|fastify|nestjs"},
-	{"python", "Python|Django|FastAPI", "python|debian|django|drf|fastapi"},
-	{"proxy", "Proxy", "proxy"},
+// subjects are the packages and the proxy. Each has a pattern for the start of its conformance targets and matrix apps.
+var subjects = []struct{ name, targets string }{
+	{"go", "go"},
+	{"java", "java|spring"},
+	{"node", "node|express|fastify|nestjs"},
+	{"python", "python|django|drf|fastapi"},
+	{"proxy", "proxy"},
 }
 
-// folderSteps assigns the other tests. The first folder that contains a test's package decides.
+// folderSteps assigns the tests that run for each change. The first folder that contains a test's package decides.
 var folderSteps = []struct {
 	step    string
 	folders []string
 }{
 	{"server", []string{"tests/guard/guardmodel/failover", "tests/payments/chaos"}}, // These run the program.
 	{"server", []string{"tests/payments/growth"}},                                   // It reads the console.
-	{"examples", []string{"bench", "examples", "tests/payments/shops"}},
+	{"manual", []string{"tests/payments/drills", "tests/payments/shops"}},           // These run the pages' code.
+	{"examples", []string{"bench", "examples"}},
 	{"guard", []string{"tests/guard", "internal/guard"}},
 	{"payments", []string{"tests/payments"}},
 	{"upgrade", []string{"tests/upgrade", "migrations"}},
 	{"manual", []string{"clients", "docs", "tests"}},
 	{"server", []string{"."}},
 }
-
-// page matches the paths of the manual. A package's own pages count as part of that package.
-var page = regexp.MustCompile(`^(docs(/|$)|[A-Z][^/]*\.md$)`)
 
 // assignTests returns every test of the module, with the steps that run it.
 func assignTests() ([]*test, error) {
@@ -72,24 +68,22 @@ func (t *test) chooseSteps(mission []string) []string {
 	switch {
 	case t.tier == "manual":
 		return []string{"by-hand"}
+	case t.tier == "nightly" && t.folder == matrixFolder:
+		return []string{"full-matrix"}
 	case t.tier == "nightly":
 		return []string{"exhaustive"}
 	case t.tier == "citus" && (t.folder == shardingFolder || strings.HasSuffix(t.name, "OnCitus")):
 		return []string{"citus"}
 	case t.tier == "simulation" && t.folder == simulationFolder:
 		return []string{"simulation"}
-	case t.tier == "matrix" && t.folder == matrixFolder && strings.HasPrefix(t.name, "TestMatrix"):
-		return []string{"matrix"}
 	case t.tier == "matrix" && t.folder == matrixFolder:
-		return []string{"full-matrix"}
+		return []string{"matrix"}
 	case t.tier != "fast" && t.tier != "slow":
 		return nil
 	case t.tier == "fast" && slices.Contains(mission, t.folder):
 		return []string{"test"}
-	case slices.ContainsFunc(t.paths, page.MatchString):
-		return []string{"manual"}
 	case t.folder == conformanceFolder:
-		return chooseSubjects(t.name)
+		return chooseSubjects(t.file)
 	}
 	for _, rule := range folderSteps {
 		if slices.ContainsFunc(rule.folders, func(folder string) bool { return isWithin(t.folder, folder) }) {
@@ -99,10 +93,11 @@ func (t *test) chooseSteps(mission []string) []string {
 	return nil
 }
 
-// chooseSubjects returns the subject that a conformance test is named for, or else all subjects.
-func chooseSubjects(name string) (all []string) {
+// chooseSubjects divides the conformance suite, whose languages share one folder. A file such as node_twin_test.go
+// belongs to one subject, and any other to all.
+func chooseSubjects(file string) (all []string) {
 	for _, subject := range subjects {
-		if regexp.MustCompile(subject.tests).MatchString(name) {
+		if strings.HasPrefix(file, subject.name+"_") {
 			return []string{subject.name}
 		}
 		all = append(all, subject.name)

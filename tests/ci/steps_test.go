@@ -5,7 +5,6 @@ package main
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -82,6 +81,7 @@ const consoleFolder = "internal/console"
 func TestStepsIgnoreNoneOfTheirInputs(t *testing.T) {
 	all, err := assignOnce()
 	require.NoError(t, err)
+	code := indexTestCode(t)
 	parts := readWords(t, `. .ci/inputs.sh; for step; do list_parts "$step"; done`, listSteps(t, "change")...)
 	for _, part := range parts {
 		ignored := readWords(t, `. .ci/inputs.sh; list_ignored_files "$1" | cut -f 2`, part)
@@ -95,12 +95,12 @@ func TestStepsIgnoreNoneOfTheirInputs(t *testing.T) {
 			}
 			tests := selectTests(t, all, part)
 			require.NotEmpty(t, tests)
-			assert.Empty(t, slices.DeleteFunc(listCompiledFiles(t, part, tests), func(file string) bool {
+			assert.Empty(t, slices.DeleteFunc(listCompiledFiles(t, code, part, tests), func(file string) bool {
 				_, isIgnored := slices.BinarySearch(ignored, file)
 				return !isIgnored || isWithin(file, consoleFolder)
 			}), "the step ignores files that it compiles")
 			for _, test := range tests {
-				checkNamedPaths(t, test, part, ignored)
+				checkNamedPaths(t, test, code.listWords(test), part, ignored)
 			}
 		})
 	}
@@ -120,14 +120,14 @@ func selectTests(t *testing.T, all []*test, part string) []*test {
 
 // listCompiledFiles returns the sources and embedded files of the tests, of their dependencies, and of the programs
 // that they build.
-func listCompiledFiles(t *testing.T, part string, tests []*test) []string {
+func listCompiledFiles(t *testing.T, code index, part string, tests []*test) []string {
 	var packages, programs []string
 	subject, command := strings.TrimSuffix(part, "-matrix"), regexp.MustCompile(`(payonce/payonce|\.)/(cmd/\w+)$`)
 	for _, test := range tests {
 		packages = append(packages, "./"+test.folder)
 		// In tests/packages, only the proxy needs the program. scripts/test.sh hides it from the packages' steps.
 		mayRunProgram := subject == "proxy" || !isWithin(test.folder, "tests/packages")
-		for word := range test.words {
+		for word := range code.listWords(test) {
 			if found := command.FindStringSubmatch(word); found != nil && mayRunProgram {
 				programs = append(programs, "./"+found[2])
 			}
@@ -145,10 +145,13 @@ func listCompiledFiles(t *testing.T, part string, tests []*test) []string {
 	return slices.Compact(files)
 }
 
-func checkNamedPaths(t *testing.T, test *test, part string, ignored []string) {
+// page matches the paths of the manual. A package's own pages count as part of that package.
+var page = regexp.MustCompile(`^(docs(/|$)|[A-Z][^/]*\.md$)`)
+
+func checkNamedPaths(t *testing.T, test *test, words map[string]bool, part string, ignored []string) {
 	// The matrix and clientapps.Build can build any language's app, but build only that of the target.
-	buildsApps := test.folder == matrixFolder || len(test.steps) > 1 || test.words[".runTargets"]
-	for _, named := range test.paths {
+	buildsApps := test.folder == matrixFolder || len(test.steps) > 1 || words[".runTargets"]
+	for _, named := range findPaths(words) {
 		switch {
 		case part == "race" && page.MatchString(named): // Another step runs the same test without the race detector.
 		case buildsApps && isWithin(named, "clients"):
@@ -158,7 +161,7 @@ func checkNamedPaths(t *testing.T, test *test, part string, ignored []string) {
 		}
 	}
 	if slices.ContainsFunc(ignored, func(file string) bool { return isWithin(file, consoleFolder) }) {
-		for word := range test.words {
+		for word := range words {
 			if word == ".NewConsole" || word == "console" || strings.Contains(word, "--console") ||
 				strings.Contains(word, "PAYONCE_CONSOLE") {
 				t.Errorf("the step ignores the console, but %s in %s has %q", test.name, test.folder, word)
@@ -167,33 +170,22 @@ func checkNamedPaths(t *testing.T, test *test, part string, ignored []string) {
 	}
 }
 
-func TestReadersOfPagesAreFoundThroughHelpers(t *testing.T) {
-	t.Chdir(t.TempDir())
-	for name, source := range map[string]string{
-		"internal/testkit/kit/kit.go": `package kit; func Read(name string) { open(root + "/docs/" + name) }`,
-		"internal/a/a_test.go": `package a; import "` + module + `internal/testkit/kit"
-			const guide = "../../README.md"
-			func (f fixture) read() { open(guide) }
-			func TestMethod() { fixture{}.read() }
-			func TestKit() { kit.Read("api.md") }
-			func TestJoin() { filepath.Join("..", "..", "docs", "api.md") }
-			func TestScript() { run("cd /tmp; cat $ROOT/docs/api.md") }
-			func TestLink() { expect("https://example.com/docs/problems.md", "see docs/api.md") }
-			func TestPackagePage() { open("../../clients/" + language + "/docs/jobs.md") }`,
+func TestOnlyItsPlaceAndTierDecideATestsStep(t *testing.T) {
+	for want, placed := range map[string]test{
+		"server":                    {folder: "internal/cli", tier: "slow"},
+		"test":                      {folder: "migrations", tier: "fast"},
+		"upgrade":                   {folder: "migrations", tier: "slow"},
+		"exhaustive":                {folder: "migrations", tier: "nightly"},
+		"manual":                    {folder: "docs/site", tier: "slow"},
+		"matrix":                    {folder: matrixFolder, tier: "matrix"},
+		"full-matrix":               {folder: matrixFolder, tier: "nightly"},
+		"node":                      {folder: conformanceFolder, file: "node_twin_test.go", tier: "slow"},
+		"go java node python proxy": {folder: conformanceFolder, file: "http_test.go", tier: "slow"},
 	} {
-		require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o750))
-		require.NoError(t, os.WriteFile(name, []byte(source), 0o600))
+		for _, placed.name = range []string{"TestAnything", "TestPythonGuide", "TestMatrix"} {
+			assert.Equal(t, want, strings.Join(placed.chooseSteps([]string{"migrations"}), " "), placed)
+		}
 	}
-	tests, err := findTests()
-	require.NoError(t, err)
-	steps := map[string][]string{}
-	for _, test := range tests {
-		step := test.chooseSteps(nil)[0]
-		steps[step] = append(steps[step], test.name)
-	}
-	require.Equal(t, map[string][]string{
-		"manual": {"TestMethod", "TestKit", "TestJoin", "TestScript"}, "server": {"TestLink", "TestPackagePage"},
-	}, steps)
 }
 
 func TestPagesCiteTestsThatExist(t *testing.T) {

@@ -3,12 +3,10 @@
 package matrix_test
 
 import (
-	"fmt"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 // listHarms names what is bad about a result. A result is worse than another if it has a harm that the other lacks.
@@ -50,16 +48,4 @@ func TestMatrixExpectsNoWorseThanThePreviousRelease(t *testing.T) {
 // allowsAsBad reports whether an expected result has all the harms of got, and at least as many charges.
 func (e expectation) allowsAsBad(got result) bool {
 	return slices.ContainsFunc(e.results, func(r result) bool { return !got.isWorseThan(r) && got.charges <= r.charges })
-}
-
-// TestPreviousRelease runs the previous release's own apps with the current SQL, and with retries at the current apps.
-func TestPreviousRelease(t *testing.T) {
-	now, before := current.readExpectations(t), previous.readExpectations(t)
-	count := runMatrix(t, deployment{previous, current}, func(c cell, got result) string {
-		if !before.find(c).allows(got) && !now.find(c).allows(got) {
-			return fmt.Sprint("alone, the release got ", before.find(c))
-		}
-		return ""
-	})
-	require.Positive(t, count, "no cell ran")
 }
