@@ -80,7 +80,10 @@ func TestInstallInsideAMigration(t *testing.T) {
 		require.NoError(t, conn.QueryRow(t.Context(), settings).Scan(&all))
 		return all
 	}
-	exec1(t, conn, `BEGIN; SET LOCAL standard_conforming_strings = off; SET LOCAL lock_timeout = '3s'`)
+	// PostgreSQL 19 no longer lets standard_conforming_strings be turned off.
+	exec1(t, conn, `BEGIN; SET LOCAL lock_timeout = '3s';
+		SELECT set_config('standard_conforming_strings', 'off', true)
+		 WHERE current_setting('server_version_num')::int < 190000`)
 	before := read()
 	exec1(t, conn, file)
 	require.Equal(t, before, read())
