@@ -16,13 +16,11 @@ if [ "${1:-}" != path ] && [ ! -e "$venv/complete" ]; then
     "$venv/bin/pip" install --quiet --no-deps --target "$venv/fastapi-0.115" --requirement "$tests/requirements-fastapi-0.115.txt" >&2
     : >"$venv/complete"
 fi
-for folder in extra older; do
-    list=$tests/$folder-requirements.txt
-    if [ "${1:-}" != path ] && ! cmp -s "$list" "$venv/$folder/requirements.txt"; then
-        rm -rf "${venv:?}/$folder"
-        umask 022
-        "$venv/bin/pip" install --quiet --no-deps --no-compile --target "$venv/$folder" --requirement "$list" >&2
-        cp "$list" "$venv/$folder/requirements.txt"
-    fi
-done
+list=$tests/extra-requirements.txt
+if [ "${1:-}" != path ] && ! cmp -s "$list" "$venv/extra/requirements.txt"; then
+    rm -rf "${venv:?}/extra"
+    umask 022
+    "$venv/bin/pip" install --quiet --no-deps --no-compile --target "$venv/extra" --requirement "$list" >&2
+    cp "$list" "$venv/extra/requirements.txt"
+fi
 echo "$venv"

@@ -7,7 +7,7 @@ import sys
 import unittest
 from collections.abc import Callable
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from ._claims.own_keys import delete_own_keys, note_claim
 from ._core import switch
@@ -20,10 +20,9 @@ if TYPE_CHECKING:
 
 __all__ = ["StandIn", "reset", "reset_async", "stand_in"]
 
-_Test = TypeVar("_Test", bound=Callable[..., Any])
 _TEST_RUNNERS = re.compile("pytest|py.test|unittest|runtests|nose2|behave")
 _TEST_NAME = re.compile(r"(?<![a-z])(?:py|unit)?test(?:s|ing|db)?(?![a-z])", re.IGNORECASE)
-_active: list["StandIn"] = []
+_active: list[StandIn] = []
 """The StandIn objects that have started and not stopped, oldest first. The last one is in effect. They may stop in any order."""
 switch.note_claim = note_claim
 
@@ -60,8 +59,8 @@ class StandIn:
     def __exit__(self, *_: object) -> None:
         self.stop()
 
-    def __call__(self, test: _Test) -> _Test:
-        return cast(_Test, self._cover_class(test) if isinstance(test, type) else self._cover_function(test))
+    def __call__[Test: Callable[..., Any]](self, test: Test) -> Test:
+        return cast(Test, self._cover_class(test) if isinstance(test, type) else self._cover_function(test))
 
     def _cover_function(self, test: Callable[..., Any]) -> Callable[..., Any]:
         def run(*args: Any, **kwargs: Any) -> Any:
@@ -112,7 +111,7 @@ def stand_in(enabled: bool = True, *, tx: Any = None) -> StandIn:
     return StandIn(enabled, tx)
 
 
-def reset(guard: "Guard | django.Guard", *, install: bool = False, database: str | None = None) -> None:
+def reset(guard: Guard | django.Guard, *, install: bool = False, database: str | None = None) -> None:
     """Deletes the test's keys from the guard's database, in a commit of its own, and closes the guard's idle connections.
 
     In a test database, it deletes every key. In any other database, it deletes only the keys that this process has claimed, both now and
@@ -127,7 +126,7 @@ def reset(guard: "Guard | django.Guard", *, install: bool = False, database: str
     run_apart(reset_async(guard, install=install, database=database))
 
 
-async def reset_async(guard: "Guard | django.Guard", *, install: bool = False, database: str | None = None) -> None:
+async def reset_async(guard: Guard | django.Guard, *, install: bool = False, database: str | None = None) -> None:
     """Like reset, without blocking the event loop."""
     own = guard._database
     own.check_vendor()

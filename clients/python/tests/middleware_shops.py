@@ -22,8 +22,8 @@ from starlette.applications import Starlette
 from starlette.middleware import Middleware
 from starlette.routing import Route
 
-# install-needs.sh puts the middleware into these folders. Debian's Python has SQLAlchemy 1.4, and runs outside them.
-sys.path.append(str(Path(os.environ["VENV"], "older") if sys.prefix == "/usr" else Path(sys.prefix, "extra")))
+# install-needs.sh puts the middleware into this folder.
+sys.path.append(str(Path(sys.prefix, "extra")))
 INSERT = text("INSERT INTO orders VALUES (gen_random_uuid()) RETURNING id")
 SHOPS = ("printed", "printed-defaults", "fastapi-sqlalchemy", "fastapi-async-sqlalchemy", "starlette")
 

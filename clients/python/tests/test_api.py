@@ -2,15 +2,13 @@
 
 import asyncio
 import functools
-import sys
-import unittest
 import uuid
 from collections.abc import Iterator
 from contextlib import suppress
 from contextvars import Context, ContextVar
 from threading import get_ident
 from typing import Annotated, Any
-from unittest.mock import AsyncMock, patch
+from unittest.mock import AsyncMock
 
 import asyncpg
 import fastapi
@@ -24,7 +22,6 @@ from psycopg.rows import dict_row
 from psycopg_pool import ConnectionPool
 from pydantic import BaseModel
 from sqlalchemy import create_engine, event
-from sqlalchemy.engine import make_url
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 from sqlalchemy.orm import Session, sessionmaker
 from starlette.applications import Starlette
@@ -298,8 +295,7 @@ class APITest(AppTest):
 
         source = read_example("# added").replace("# Call your payment provider here.", "call_provider()").replace('"/charges"', '"/"')
         names: dict[str, Any] = {"call_provider": call_provider}
-        with patch("sqlalchemy.make_url", make_url, create=True):  # SQLAlchemy 1.4 needs this patch, and psycopg2
-            exec(source.replace("+psycopg", "+psycopg2"), names)
+        exec(source, names)
         self.app = names["app"]
         self.addAsyncCleanup(names["guard"].close)
         await self.expect("500", "409 outcome_unknown", "409 outcome_unknown", x_user="alice", content_type="application/json")
@@ -348,12 +344,11 @@ class APITest(AppTest):
 
     async def test_annotations_for_a_type_checker(self) -> None:
         @self.route()
-        async def pay(claim: "Claim", user: "User" = Depends(lambda: 1)) -> "Receipt":  # noqa: F821
+        async def pay(claim: "Claim", user: "User" = Depends(lambda: 1)) -> "Receipt":  # noqa: F821, UP037
             return [user, claim.key]
 
         await self.expect("201", "201 replay")
 
-    @unittest.skipIf(sys.version_info < (3, 14), "Debian's Python evaluates annotations at once")
     async def test_deferred_annotations_for_a_type_checker(self) -> None:
         def get_user() -> int:
             return 7

@@ -2,7 +2,6 @@
 
 import asyncio
 import threading
-import unittest
 from collections.abc import AsyncIterator, Callable, Iterator
 from typing import Any
 
@@ -95,7 +94,6 @@ class CheckoutTest(AppTest):
 
         await self.cancel_thread(cancel)
 
-    @unittest.skipUnless(hasattr(anyio.from_thread, "check_cancelled"), "it needs anyio 4.1")
     async def test_cancel_scope_ends_the_wait_of_its_thread(self) -> None:
         async def cancel(await_checkout: Any, free_pool: Any) -> None:
             async with anyio.create_task_group() as requests:

@@ -8,7 +8,6 @@ from contextvars import ContextVar
 from typing import Any
 
 import payonce
-import sqlalchemy
 from fastapi import BackgroundTasks, Depends, Request, Response
 from sqlalchemy import create_engine
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
@@ -17,7 +16,6 @@ from starlette.concurrency import run_in_threadpool
 from support import AppTest, count_writes, with_driver
 from test_sessions import Write
 
-DRIVER = "psycopg2" if sqlalchemy.__version__.startswith("1.") else "psycopg"
 current_request: ContextVar[Request] = ContextVar("current_request")
 
 
@@ -52,7 +50,7 @@ async def write_note() -> dict[str, str]:
 class CycleTest(AppTest):
     async def asyncSetUp(self) -> None:
         await super().asyncSetUp()
-        engine, async_engine = create_engine(with_driver(DRIVER)), create_async_engine(with_driver("asyncpg"))
+        engine, async_engine = create_engine(with_driver("psycopg")), create_async_engine(with_driver("asyncpg"))
         self.addCleanup(engine.dispose)
         self.addAsyncCleanup(async_engine.dispose)
         self.sessions, self.async_sessions = sessionmaker(engine), sessionmaker(async_engine, class_=AsyncSession)

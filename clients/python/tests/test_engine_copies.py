@@ -18,7 +18,6 @@ from payonce.__main__ import main
 from payonce._postgres import engine as engines
 from payonce._postgres.urls import split_hosts, write_url
 from psycopg.conninfo import conninfo_to_dict
-from sqlalchemy import __version__ as sqlalchemy_version
 from sqlalchemy import create_engine
 from sqlalchemy.engine import URL as SqlAlchemyUrl
 from sqlalchemy.engine import make_url
@@ -40,10 +39,11 @@ class CopyTest(AppTest):
 
     async def test_socket_that_serves_one_connection(self) -> None:
         """The copy gets a socket that no longer exists."""
-        cases = [create_engine("postgresql+psycopg2://", creator=lambda: psycopg2.connect(URL))]
-        if not sqlalchemy_version.startswith("1."):
-            cases += [create_engine("postgresql+psycopg://", creator=lambda: psycopg.connect(URL))]
-            cases += [create_async_engine(with_driver("psycopg"))]
+        cases = [
+            create_engine("postgresql+psycopg2://", creator=lambda: psycopg2.connect(URL)),
+            create_engine("postgresql+psycopg://", creator=lambda: psycopg.connect(URL)),
+            create_async_engine(with_driver("psycopg")),
+        ]
         with patch.object(engines, "read_parameters", return_value={"host": os.path.dirname(__file__)}):
             for engine in cases:
                 await self.run_jobs(engine)
@@ -69,8 +69,7 @@ class UrlTest(AppTest):
     def test_libpq_reads_the_fields_of_a_url_object(self) -> None:
         chance = random.Random(1)
         for _ in range(300):
-            user, options = ("".join(chance.choices("ab +%@/:?#&=,é", k=6)) for _ in range(2))
-            password = "".join(chance.choices("ab +@/:é", k=6))  # SQLAlchemy 1.4 encodes no other character
+            user, options, password = ("".join(chance.choices("ab +%@/:?#&=,é", k=6)) for _ in range(3))
             url = SqlAlchemyUrl.create("postgresql", "shop", password, "db", 1, "my shop", {"options": options})
             read = conninfo_to_dict(write_url(url.update_query_dict({"application_name": user})))
             self.assertEqual(

@@ -7,7 +7,6 @@ import json
 import pickle
 import subprocess
 import sys
-import unittest
 import uuid
 from collections.abc import Iterator
 from datetime import UTC, date, datetime, timedelta, timezone
@@ -49,7 +48,6 @@ class JobTest(AppTest):
         value = {1: (Decimal("1.10"), date(2026, 1, 2))}
         self.assertEqual([self.run_job(lambda claim: value) for _ in "12"], [({"1": ["1.10", "2026-01-02"]}, b) for b in (False, True)])
 
-    @unittest.skipIf(sys.version_info < (3, 14), "Debian's Python evaluates annotations at once")
     def test_deferred_annotations_for_a_type_checker(self) -> None:
         def work(claim: Claim) -> Receipt:  # noqa: F821
             return 1

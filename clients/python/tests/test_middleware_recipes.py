@@ -4,7 +4,6 @@ import asyncio
 import signal
 import subprocess
 import sys
-import unittest
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 from typing import Any
@@ -13,12 +12,10 @@ from unittest.mock import AsyncMock, patch
 import middleware_shops
 import payonce
 import psycopg
-import sqlalchemy
 from fastapi import Depends
 from middleware_shops import SHOPS, build_shop, read_recipe, send_order
 from payonce._claims.key import Key
 from sqlalchemy import create_engine, event, text
-from sqlalchemy.exc import InterfaceError
 from sqlalchemy.orm import Session
 from support import AppTest, create_database, wait_until, with_driver
 
@@ -113,7 +110,7 @@ class RecipeTest(AppTest):
             has_left.set()
             if is_cancelled:  # some servers cancel the request's task
                 request.cancel()
-        with suppress(asyncio.CancelledError, InterfaceError):  # older middleware rolls back during the statement
+        with suppress(asyncio.CancelledError):
             await request
         await asyncio.to_thread(wait_until, lambda: not self.engine.pool.checkedout())
 
@@ -129,7 +126,6 @@ class RecipeTest(AppTest):
         await self.leave_during_the_handler(is_cancelled=True)
         self.assertIn(await self.retry(), [(IN_DOUBT, 0), ("201 replay", 1)])
 
-    @unittest.skipIf(sqlalchemy.__version__.startswith("1."), "it needs SQLAlchemy 2")
     async def test_own_session_commits_with_the_response(self) -> None:
         def get_db() -> Iterator[Session]:
             with Session(engine) as db:

@@ -2,7 +2,6 @@
 
 import os
 import uuid
-from importlib.metadata import version
 from typing import Any
 from unittest.mock import patch
 
@@ -18,8 +17,6 @@ COUNT_PREPARED = "SELECT count(*) FROM pg_prepared_statements WHERE statement ~ 
 
 class PreparingTest(AppTest):
     def open_session(self) -> Session:
-        if version("sqlalchemy").startswith("1."):
-            self.skipTest("SQLAlchemy 1.4 has no dialect for psycopg 3")
         engine = create_engine(with_driver("psycopg"), pool_size=1, max_overflow=0)
         self.addCleanup(engine.dispose)
         self.addCleanup((session := Session(engine)).close)

@@ -17,7 +17,6 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 from support import URL, admin, count_keys, count_writes, create_role, pass_time, with_driver
 from test_leases import EngineCase
-from test_session_drivers import IS_VERSION_2
 
 INSERT = "INSERT INTO writes (key) VALUES ($1)"
 
@@ -148,7 +147,7 @@ class RouteTest(DoubtCase):
     async def test_note_outlasts_the_transaction_of_a_test(self) -> None:
         with self.sessions.kw["bind"].connect() as connection:
             connection.begin()
-            with Session(connection, **({"join_transaction_mode": "create_savepoint"} if IS_VERSION_2 else {})) as session:
+            with Session(connection, join_transaction_mode="create_savepoint") as session:
                 self.leave_doubt(transaction=session)
         self.assertEqual(self.reconcile(), Reconciled(paid=1))
 

@@ -11,7 +11,6 @@ from unittest.mock import patch
 
 import payonce
 import psycopg
-import sqlalchemy
 from fastapi import Depends, HTTPException, Request, Response
 from sqlalchemy import create_engine, event, text
 from sqlalchemy.engine import make_url
@@ -21,8 +20,6 @@ from sqlalchemy.orm import Session, sessionmaker
 from sqlalchemy.util import await_only, greenlet_spawn
 from support import URL, AppTest, admin, count_connections, count_keys, count_writes, create_database, create_role, is_free, with_driver
 from test_sessions import Write
-
-IS_VERSION_2 = not sqlalchemy.__version__.startswith("1.")
 
 
 def read(session: Session) -> None:
@@ -175,8 +172,7 @@ class Psycopg2Test(AppTest):
         insert = text("INSERT INTO writes (key) VALUES (:key)")
         for function in (self.engine.connect, self.sessions):
             self.serve(lambda tx: getattr(tx, "sync_connection", tx).execute(insert, {"key": self.key}) and None, transaction=function)
-            if IS_VERSION_2:  # SQLAlchemy 1.4 would commit each statement
-                await self.expect_alone("500 internal_error", writes=0)
+            await self.expect_alone("500 internal_error", writes=0)
 
     async def test_handler_starts_over_and_keeps_its_claim(self) -> None:
         def fail_commit(session: Session) -> None:
@@ -282,7 +278,7 @@ class Psycopg2Test(AppTest):
         count = text("SELECT count(*) FROM writes WHERE key = :key")
         forms = [{}, {"login": lambda session: session.execute(text("SELECT 1"))}, {"transaction": self.sessions.begin}]
         cases = [(form, *ending) for form in forms for ending in ((Session.flush, "201", 1), (decline, "402", 0))]
-        for mode in ({}, {"join_transaction_mode": "create_savepoint"}) if IS_VERSION_2 else ({},):
+        for mode in ({}, {"join_transaction_mode": "create_savepoint"}):
             self.sessions.configure(bind=given, **mode)
             for form, end, status, rows in [*cases, ({}, Session.commit, "201", 1)]:
                 outer = connection.begin()
@@ -504,10 +500,9 @@ class AsyncpgTest(Psycopg2Test):
     driver, is_async = "asyncpg", True
 
 
-if IS_VERSION_2:  # SQLAlchemy 1.4 has no dialect for psycopg 3
+class PsycopgTest(Psycopg2Test):
+    driver = "psycopg"
 
-    class PsycopgTest(Psycopg2Test):
-        driver = "psycopg"
 
-    class AsyncPsycopgTest(Psycopg2Test):
-        driver, is_async = "psycopg", True
+class AsyncPsycopgTest(Psycopg2Test):
+    driver, is_async = "psycopg", True

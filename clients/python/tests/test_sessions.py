@@ -7,7 +7,7 @@ from typing import Any
 
 import payonce
 from anyio import to_thread
-from fastapi import Depends, HTTPException, Request, Response, exceptions
+from fastapi import Depends, HTTPException, Request, Response
 from fastapi.responses import JSONResponse
 from pydantic import BaseModel
 from sqlalchemy import Column, Integer, String, create_engine, text
@@ -109,9 +109,8 @@ class SessionTest(AppTest):
         await self.check(lambda session: int("x"), "200", "200", writes=0)
 
     async def test_failing_response_model_rolls_back(self) -> None:
-        """An invalid response must roll back the write. Older FastAPI raises a ValueError for it, which this app turns into status 200."""
-        status = "500" if hasattr(exceptions, "ResponseValidationError") else "200"
-        await self.check(lambda session: {}, status, status, writes=0, response_model=Receipt)
+        """An invalid response must roll back the write."""
+        await self.check(lambda session: {}, "500", "500", writes=0, response_model=Receipt)
 
     async def test_exception_after_a_commit_is_in_doubt(self) -> None:
         await self.check(lambda session: session.commit() or 1 / 0, "500", "409 outcome_unknown", writes=1)

@@ -38,7 +38,7 @@ func FindPackages(ctx context.Context, root, manager string) (string, error) {
 // or a language and one of its apps, such as "go/gin".
 func Build(ctx context.Context, root, dir, runtime string) (command []string, err error) {
 	switch language, _, _ := strings.Cut(runtime, "/"); language {
-	case "python", "debian-python":
+	case "python":
 		return buildPython(ctx, root, dir, runtime)
 	case "node":
 		return buildNode(ctx, root, dir, runtime)

@@ -19,17 +19,12 @@ func FindPython(ctx context.Context, root string) (string, error) {
 	return path, nil
 }
 
-// buildPython returns the command of a Python app. runtime has the form PYTHON[/APP][@FOLDER]. PYTHON is "python" or
-// "debian-python", and APP names a tutorial app. FOLDER is a folder in the virtual environment that holds older
-// versions of libraries. It is added to PYTHONPATH.
+// buildPython returns the command of a Python app. runtime has the form python[/APP][@FOLDER]. APP names a tutorial
+// app. FOLDER is a folder in the virtual environment that holds older versions of libraries. It is added to PYTHONPATH.
 func buildPython(ctx context.Context, root, _, runtime string) ([]string, error) {
 	venv, err := FindPython(ctx, root)
 	runtime, older, _ := strings.Cut(runtime, "@")
-	language, app, _ := strings.Cut(runtime, "/")
-	python := venv + "/bin/python3"
-	if language == "debian-python" {
-		python = "/usr/bin/python3"
-	}
+	_, app, _ := strings.Cut(runtime, "/")
 	folder, server := "frameworks/"+app, []string{"-m", "uvicorn", "--log-level", "warning", "main:app"}
 	switch app {
 	case "":
@@ -41,10 +36,10 @@ func buildPython(ctx context.Context, root, _, runtime string) ([]string, error)
 			"port=os.environ['PORT'], threads=os.environ.get('POOL_SIZE', 16))"}
 	}
 	suite := root + "/" + suiteFolder
-	// The previous release's app imports a module from that release's examples.
-	path := []string{suite + "/" + folder, root + "/clients/python", root + "/examples/middleware/fastapi"}
+	path := []string{suite + "/" + folder, root + "/clients/python"}
 	if older != "" {
 		path = append(path, venv+"/"+older)
 	}
-	return append([]string{"env", "PYTHONPATH=" + strings.Join(path, ":"), python, "-B"}, server...), err
+	python := []string{"env", "PYTHONPATH=" + strings.Join(path, ":"), venv + "/bin/python3", "-B"}
+	return append(python, server...), err
 }

@@ -30,7 +30,7 @@ func TestInstallPython(t *testing.T) {
 	require.Equal(t, "2", p.countOrders(), "one for each user")
 	p.run(`"$VENV/bin/uv" pip install --python venv --target uv --no-cache --no-index --no-deps --no-build-isolation \
 		"payonce @ git+file://$ORIGIN#subdirectory=clients/python"`)
-	p.checkScript("PYTHONPATH=uv /usr/bin/python3 -m payonce")
+	p.checkScript(`PYTHONPATH=uv "$VENV/bin/python" -m payonce`)
 	p.run(`(cd "$ROOT"; pip install --no-deps --force-reinstall './clients/python[psycopg]')
 		pip wheel --no-deps "$ROOT/clients/python"; pip install --no-deps --force-reinstall payonce-*.whl
 		test -f venv/lib/*/site-packages/payonce/py.typed

@@ -18,8 +18,11 @@ func listPythonTargets() []*target {
 			name: "python-psycopg-sqlalchemy", runtime: "python", environments: true, trips: buildPsycopgTrips(1),
 			env: []string{"SQLALCHEMY=sync"},
 		},
-		{name: "debian-psycopg", runtime: "debian-python", pooled: true, trips: promisedTrips},
-		{name: "debian-asyncpg-sqlalchemy", runtime: "debian-python", trips: promisedTrips, env: []string{asyncpg, "SQLALCHEMY=async"}},
+		{name: "python-psycopg", runtime: "python", pooled: true, trips: buildPsycopgTrips(2)},
+		{
+			name: "python-asyncpg-sqlalchemy", runtime: "python", trips: promisedTrips,
+			env: []string{asyncpg, "SQLALCHEMY=async"},
+		},
 	}
 	for _, s := range targets {
 		s.masksErrors, s.without, s.own = true, []string{"broken response"}, []scenario{{"FastAPI", true, checkFastAPI}}
@@ -28,7 +31,6 @@ func listPythonTargets() []*target {
 		&target{name: "fastapi-async", runtime: "python/fastapi-async", tutorial: true, environments: true, readsBeforeGuard: true},
 		&target{name: "fastapi-sync", runtime: "python/fastapi-sync", tutorial: true, short: true, environments: true, readsBeforeGuard: true},
 		&target{name: "fastapi0.115-async", runtime: "python/fastapi-async@fastapi-0.115", tutorial: true},
-		&target{name: "fastapi0.92-sync", runtime: "debian-python/fastapi-sync", tutorial: true},
 		&target{name: "django", runtime: "python/django", tutorial: true, environments: true},
 		&target{name: "drf", runtime: "python/drf", tutorial: true, environments: true, readsBeforeGuard: true, env: []string{"API=drf"}},
 	)

@@ -20,8 +20,6 @@ func TestPythonRoundTrips(t *testing.T) {
 	for _, s := range []*target{
 		{name: "psycopg", runtime: "python", trips: buildPsycopgTrips(2)},
 		{name: "asyncpg", runtime: "python", trips: promisedTrips, env: asyncpg},
-		// Before 0.30, asyncpg parses an unnamed statement in a round trip of its own.
-		{name: "debian-asyncpg-pooled", runtime: "debian-python", pooled: true, trips: &tripBudget{newKey: 4, replay: 2, transaction: 3}, env: asyncpg},
 	} {
 		t.Run(s.name, func(t *testing.T) {
 			s.setUp(t, server, func(runtime string) []string {
@@ -30,17 +28,11 @@ func TestPythonRoundTrips(t *testing.T) {
 				return command
 			})
 			checkRoundTrips(t, s)
-			if s.pooled {
-				checkParallel(t, s)
-			}
 		})
 	}
 }
 
-// Debian's Python has no pytest, Django or httpx here, so it runs the files that need none of them.
 func TestPythonPackageWithOlderLibraries(t *testing.T) {
 	t.Parallel()
-	runPythonTests(t, `PYTHONPATH=$VENV/fastapi-0.115 pytest tests/test_api.py tests/test_sessions.py
-		cd tests
-		PYTHONPATH=$PWD/.. /usr/bin/python3 -m unittest $(grep -LE '^from django|^import httpx|DJANGO_SETTINGS' test_*.py unit/*.py)`)
+	runPythonTests(t, `PYTHONPATH=$VENV/fastapi-0.115 pytest tests/test_api.py tests/test_jobs.py tests/test_session*.py`)
 }

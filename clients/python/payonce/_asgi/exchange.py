@@ -24,7 +24,7 @@ from .._core.fingerprint import canonicalize_json, hash_body, serialize_fingerpr
 from .._core.http import RefusedError, check_key, join_headers, parse_key_header, refuse_body_errors
 from .._core.notes import write_route_note
 from .._core.scope import check_scope, list_parts, report_option_errors
-from .._core.threads import T, Work, drive, is_in_loop, run_in_loop, shield, watch_task
+from .._core.threads import Work, drive, is_in_loop, run_in_loop, shield, watch_task
 from .._core.wait import count_pool_share, count_share
 from .marker import find_passage
 from .routes import count_threads, has_yield
@@ -377,7 +377,7 @@ async def call_with_request(function: Any, request: Request) -> Any:
     return await run_in_loop(call()) if callable(function) else function
 
 
-def _run_step(attempt: Attempt, step: Work[T]) -> Work[T]:
+def _run_step[T](attempt: Attempt, step: Work[T]) -> Work[T]:
     """Like Attempt.run, but a `def` handler's thread also passes an asynchronous data layer's step to the loop."""
     return run_in_loop(step) if attempt.transaction and not attempt.transaction.is_blocking() else attempt.run(step)
 

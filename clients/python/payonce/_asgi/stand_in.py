@@ -12,7 +12,7 @@ from .._claims.claim import Claim
 from .._claims.options import Options
 from .._claims.transaction import Transaction
 from .._core import http
-from .._core.threads import T, drive
+from .._core.threads import drive
 from .._postgres.statements import unwrap_session
 from .._transactions.choice import is_real
 
@@ -36,7 +36,7 @@ class DirectCall:
         await self._step(self._finish(result))
         return result
 
-    async def _step(self, work: Coroutine[Any, Any, T]) -> T:
+    async def _step[T](self, work: Coroutine[Any, Any, T]) -> T:
         """Runs one step. With a synchronous session, the step stays in the test's thread even in an async test, as SQLite requires."""
         return drive(work) if self._blocks else await work
 

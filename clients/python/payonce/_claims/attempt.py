@@ -13,7 +13,7 @@ from .._core.errors import is_sql_missing, log, report_failure
 from .._core.http import Request, Response, Result, build_problem, build_response, is_same_ending
 from .._core.notes import read_time
 from .._core.scope import join_scope, warn_about_tenants
-from .._core.threads import T, Work, drive, is_in_loop, run_in_thread
+from .._core.threads import Work, drive, is_in_loop, run_in_thread
 from .._postgres.statements import Row
 from .claim import Claim
 from .claiming import claim_key
@@ -25,7 +25,7 @@ from .transaction import Ending, Transaction
 _ERROR = Response(500, {}, b"")
 _REJECTIONS = (401, 425, 429)
 """The statuses that are typical of a rate limiter or a login check."""
-enclosing: ContextVar["Attempt | None"] = ContextVar("payonce_enclosing", default=None)
+enclosing: ContextVar[Attempt | None] = ContextVar("payonce_enclosing", default=None)
 """The attempt whose transaction the running handler or job is using, if any."""
 
 
@@ -58,7 +58,7 @@ class Attempt:
         """If true, the key is completed without storing the body, as for a response over the size limit."""
         self._options, self.handler_name, self._accept_encoding = options, handler_name, ""
 
-    async def run(self, step: Work[T]) -> T:
+    async def run[T](self, step: Work[T]) -> T:
         """Runs a coroutine such as begin(). If the data layer is blocking, the whole step runs in one worker thread."""
         if self.transaction and is_in_loop() and self.transaction.is_blocking():
             return await run_in_thread(drive, step)

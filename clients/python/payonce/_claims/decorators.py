@@ -1,6 +1,7 @@
 """Validates a handler when it is decorated. All framework integrations share these checks."""
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable
 from typing import Any
 
@@ -8,7 +9,6 @@ from .claim import Claim
 
 Handler = Callable[..., Any]
 _AUTHORIZERS = ("starlette.authentication", "django.contrib.auth.decorators")
-AS_FORWARD_REFS: dict[str, Any] = {"annotation_format": 3} if hasattr(inspect.signature, "__annotate__") else {}
 
 
 def name_handler(handler: Handler) -> str:
@@ -20,7 +20,7 @@ def read_signature(handler: Handler) -> inspect.Signature:
 
     An annotation that names something imported only under TYPE_CHECKING cannot be evaluated. It becomes Any, which FastAPI accepts.
     """
-    signature, inner = inspect.signature(handler, **AS_FORWARD_REFS), inspect.unwrap(handler)
+    signature, inner = inspect.signature(handler, annotation_format=Format.FORWARDREF), inspect.unwrap(handler)
     names = getattr(inspect.unwrap(getattr(inner, "func", inner)), "__globals__", None) or getattr(inner.__call__, "__globals__", {})
 
     def evaluate(annotation: object) -> object:

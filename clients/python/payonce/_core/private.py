@@ -124,7 +124,7 @@ def get_session_connections(session: Any) -> dict[Any, Any]:
     session commits that transaction, and whether the session closes the connection.
     """
     root = session.get_transaction()
-    return (root and root._connections) or {}  # SQLAlchemy 1.4 sets it to None when another thread closes the session
+    return root._connections if root else {}
 
 
 def wrap_checkout(transaction: Any, wrapper: Callable[[Callable[[], Any]], Any] | None) -> None:

@@ -12,15 +12,14 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import AbstractContextManager, asynccontextmanager, nullcontext
 from functools import cache, lru_cache
-from typing import Any, TypeVar
+from typing import Any
 from weakref import ref
 
 import anyio
 import anyio.from_thread
 import anyio.to_thread
 
-T = TypeVar("T")
-Work = Coroutine[Any, Any, T]
+type Work[T] = Coroutine[Any, Any, T]
 _tasks: set[asyncio.Task[Any]] = set()
 
 
@@ -51,12 +50,12 @@ def is_in_loop() -> bool:
 
 
 def is_thread_cancelled() -> bool:
-    """Reports whether an anyio cancel scope around this worker thread has been cancelled. It needs anyio 4.1."""
+    """Reports whether an anyio cancel scope around this worker thread has been cancelled."""
     try:
         anyio.from_thread.check_cancelled()
     except asyncio.CancelledError:
         return True
-    except (AttributeError, RuntimeError):  # anyio is older, or this is not one of its threads
+    except RuntimeError:  # this is not one of its threads
         pass
     return False
 
@@ -72,7 +71,7 @@ def watch_task() -> Callable[[], bool]:
     return lambda: (running := get_task()) is not None and running.cancelling() > earlier
 
 
-def drive(work: Work[T]) -> T:
+def drive[T](work: Work[T]) -> T:
     """Runs a coroutine that never suspends, without an event loop.
 
     The coroutine runs in the calling thread, because the application's transaction belongs to that thread.
@@ -100,7 +99,7 @@ async def sleep(seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251
 
 
-async def run_in_loop(work: Awaitable[T]) -> T:
+async def run_in_loop[T](work: Awaitable[T]) -> T:
     """Awaits work. If called from a worker thread, it runs work in the event loop and blocks until that is done."""
     if is_in_loop():
         return await work
@@ -113,7 +112,7 @@ async def run_in_loop(work: Awaitable[T]) -> T:
     return anyio.from_thread.run(run)
 
 
-async def run_in_thread(function: Callable[..., T], *args: object) -> T:
+async def run_in_thread[T](function: Callable[..., T], *args: object) -> T:
     if not is_in_loop():
         return function(*args)
     return await anyio.to_thread.run_sync(function, *args, limiter=_get_limiter(asyncio.get_running_loop()))
@@ -128,7 +127,7 @@ def _get_limiter(loop: object) -> anyio.CapacityLimiter:
     return anyio.CapacityLimiter(math.inf)
 
 
-def run_apart(work: Work[T]) -> T:
+def run_apart[T](work: Work[T]) -> T:
     """Runs work in a temporary thread and event loop. Both end with the call, so a server may safely fork afterwards."""
     with ThreadPoolExecutor(1) as executor:
         return executor.submit(asyncio.run, work).result()

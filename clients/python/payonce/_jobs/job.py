@@ -2,13 +2,13 @@
 
 import inspect
 import json
+from annotationlib import Format
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
 from .._claims.attempt import Attempt, enclosing
 from .._claims.claim import LeaseLostError
-from .._claims.decorators import AS_FORWARD_REFS
 from .._claims.options import Options
 from .._claims.transaction import Transaction
 from .._core import switch
@@ -40,7 +40,7 @@ def check_function(function: Callable[..., Any], is_async: bool) -> str:
         other = "an `async def` function, or a functools.partial of one; for others, call run_sync"
         raise TypeError(f"run needs {other}" if is_async else "run_sync cannot await an asynchronous function: await run")
     try:
-        inspect.signature(function, follow_wrapped=False, **AS_FORWARD_REFS).bind(None)
+        inspect.signature(function, follow_wrapped=False, annotation_format=Format.FORWARDREF).bind(None)
     except TypeError as error:
         raise TypeError(f"the function must take the claim as its only argument: {error}") from None
     inner = getattr(function, "func", function)

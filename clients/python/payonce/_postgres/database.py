@@ -20,7 +20,7 @@ from .._core.errors import (
     log,
     require_postgresql,
 )
-from .._core.threads import T, Work, find_loop, get_background_loop, is_in_loop
+from .._core.threads import Work, find_loop, get_background_loop, is_in_loop
 from .connect import Connector, build_connector
 from .deadline import CLAIM_TIMEOUT, FINISH_TIMEOUT, Deadline
 from .drivers import Link
@@ -64,7 +64,7 @@ class Database:
         else:
             self.supplied = SuppliedPool(source)
 
-    def add_sibling(self, connector: Connector) -> "Database":
+    def add_sibling(self, connector: Connector) -> Database:
         """Returns a new Database with the same options but another connector. It is closed whenever this Database is closed."""
         self._siblings.add(sibling := Database(connector, self._schema, self._size, self.claim_timeout))
         return sibling
@@ -120,7 +120,7 @@ class Database:
             return await self.supplied.commit(call, deadline, role)
         return self._run_in_loop(self.commit(call, deadline, role, is_brief))
 
-    def _run_in_loop(self, work: Work[T]) -> T:
+    def _run_in_loop[T](self, work: Work[T]) -> T:
         """Runs work on an event loop in another thread, and blocks until it is done. Synchronous code needs this to use an async driver."""
         return asyncio.run_coroutine_threadsafe(work, self._find_serving_loop() or get_background_loop(os.getpid())).result()
 

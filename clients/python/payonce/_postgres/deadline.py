@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from time import monotonic
 
 from .._core.errors import is_key_locked, is_transient
-from .._core.threads import T, sleep
+from .._core.threads import sleep
 
 CLAIM_TIMEOUT = 2.0
 FINISH_TIMEOUT = 10.0
@@ -46,7 +46,7 @@ class Deadline:
     def build_error(self) -> TimeoutError:
         return TimeoutError(f"the database did not respond within {self.seconds:g} s")
 
-    async def repeat(self, work: Callable[[], Awaitable[T]], tries: float = math.inf) -> T:
+    async def repeat[T](self, work: Callable[[], Awaitable[T]], tries: float = math.inf) -> T:
         """Retries work after transient errors, such as a pooled connection that a database restart has broken."""
         pause = 0.001
         while True:
@@ -59,7 +59,7 @@ class Deadline:
             await sleep(pause)
             pause = min(pause * 1.5, 0.25)
 
-    async def limit(self, work: Awaitable[T]) -> T:
+    async def limit[T](self, work: Awaitable[T]) -> T:
         """Cancels work in the event loop when the time is over. The drivers then ask PostgreSQL to cancel too."""
         loop, task, cancellations = asyncio.get_running_loop(), asyncio.current_task(), 0
         assert task

@@ -12,7 +12,7 @@ from typing import Any
 
 from .._core.contract import CONTRACT
 from .._core.errors import UnconfirmedError, get_sqlstate
-from .._core.threads import T, Work, drive, is_in_loop, run_in_thread, set_alarm, start_thread
+from .._core.threads import Work, drive, is_in_loop, run_in_thread, set_alarm, start_thread
 from .deadline import GRACE, Deadline
 from .statements import Call, Row, to_placeholders
 from .wire import Wire, open_wire
@@ -85,7 +85,7 @@ class Link(ABC):
         if self.is_broken:
             self.close()
 
-    async def limit(self, work: Work[T], deadline: Deadline) -> T:
+    async def limit[T](self, work: Work[T], deadline: Deadline) -> T:
         """Runs the given work, and cancels it if the deadline passes. After a cancellation, the connection must be discarded."""
         if not self.is_blocking:
             return await deadline.limit(work)
@@ -380,15 +380,6 @@ class Psycopg2(Link):
         self.raw.close()
 
 
-@cache
-def _can_reparse() -> bool:
-    """Reports whether asyncpg is 0.30 or later.
-
-    Those versions resend an unnamed statement's text on every execution, which is necessary behind a pooler.
-    """
-    return tuple(map(int, import_module("asyncpg").__version__.split(".")[:2])) >= (0, 30)
-
-
 class Asyncpg(Link):
     def __init__(self, raw: Any, prepares: bool | None = None, is_borrowed: bool = False) -> None:
         """The argument `prepares` says whether to use asyncpg's cache of prepared statements.
@@ -412,8 +403,9 @@ class Asyncpg(Link):
 
     async def fetch(self, call: Call) -> Row:
         statement, args = call
-        if await self.is_direct() or not _can_reparse():
+        if await self.is_direct():
             return tuple(await self.raw.fetchrow(statement, *args))
+        # asyncpg resends an unnamed statement's text on every execution, which is necessary behind a pooler.
         if not (unnamed := self._unnamed.get(statement)):
             unnamed = self._unnamed[statement] = await self.raw.prepare(statement, name="")
         return tuple(await unnamed.fetchrow(*args))
@@ -421,7 +413,7 @@ class Asyncpg(Link):
     async def execute(self, script: str) -> None:
         await self.raw.execute(script)
 
-    async def limit(self, work: Work[T], deadline: Deadline) -> T:
+    async def limit[T](self, work: Work[T], deadline: Deadline) -> T:
         """Like Link.limit, but after a timeout it waits briefly for asyncpg to cancel the query.
 
         asyncpg cancels in the background, and closing the connection too early would abort that cancellation.

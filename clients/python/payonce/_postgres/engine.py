@@ -10,7 +10,7 @@ from sqlalchemy.pool import QueuePool
 
 from .._core.errors import BusyError, SetupError
 from .._core.private import create_engine_connection, is_from_psycopg_pool, require_members
-from .._core.threads import T, Work, drive, is_in_loop, run_in_loop, run_in_thread, start_thread
+from .._core.threads import Work, drive, is_in_loop, run_in_loop, run_in_thread, start_thread
 from .connect import Connector, check_direct, connect_with, read_parameters
 from .database import Database
 from .deadline import Deadline
@@ -18,21 +18,21 @@ from .drivers import DRIVERS, Asyncpg, Link, open_link
 from .statements import Call, Row
 
 
-async def run_sync(is_async: bool, work: Callable[[], T]) -> T:
+async def run_sync[T](is_async: bool, work: Callable[[], T]) -> T:
     """Runs code that uses SQLAlchemy's synchronous API."""
     return await (run_in_loop(util.greenlet_spawn(work)) if is_async else run_in_thread(work))
 
 
-def wait(is_async: bool, work: Work[T]) -> T:
+def wait[T](is_async: bool, work: Work[T]) -> T:
     """Runs a coroutine from within run_sync."""
     return util.await_only(work) if is_async else drive(work)
 
 
 def find_link(connection: Any) -> Link | None:
-    """Returns the driver's connection as a Link, or None if the driver is unknown or SQLAlchemy (before 1.4.24) does not expose it."""
+    """Returns the driver's connection as a Link, or None if the driver is unknown."""
     pooled = connection.connection
     if "payonce" not in pooled.info:  # SQLAlchemy clears this when it reconnects
-        pooled.info["payonce"] = open_link(getattr(pooled, "driver_connection", None))
+        pooled.info["payonce"] = open_link(pooled.driver_connection)
     link: Link | None = pooled.info["payonce"]
     return link
 

@@ -206,7 +206,7 @@ class LoopPool(Pool):
         with suppress(StopIteration):
             self._closer.asend(None).send(None)
 
-    async def _close_with_loop(self, on_end: Callable[[], None]) -> AsyncGenerator[None, None]:
+    async def _close_with_loop(self, on_end: Callable[[], None]) -> AsyncGenerator[None]:
         """Closes the pool when its event loop shuts down.
 
         This is an async generator because a loop closes its async generators at shutdown. Under a test client or in a mounted app, the

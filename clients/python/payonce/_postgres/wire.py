@@ -29,7 +29,7 @@ class _OwnStatements:
     is_reliable: bool = True
 
 
-def open_wire(raw: Any) -> "Wire | None":
+def open_wire(raw: Any) -> Wire | None:
     internals = find_psycopg_internals(raw)
     return Wire(raw, internals) if internals else None
 

@@ -14,7 +14,7 @@ from .._core.errors import SetupError, get_sqlstate, is_sql_missing, log
 from .._core.http import Response, join_headers
 from .._core.notes import read_time, write_json, write_note
 from .._core.scope import check_name, join_scope, list_parts
-from .._core.threads import T, drive
+from .._core.threads import drive
 from .._postgres.database import Database
 from .._postgres.statements import SEAL, UNSEAL, Row, fetch
 from .sources import begin, read_translation, resolve
@@ -96,7 +96,7 @@ class Reconciler:
                 log.log(level, "%s: key=%r downstream_key=%s", message, doubt.key, doubt.downstream_key)
         return Reconciled(**counts)
 
-    def reconcile_sync(
+    def reconcile_sync[T](
         self, database: Any, look_up: Callable[[Doubt], T], settle: Callable[[Any, Doubt, T], Verdict], *,
         match: Mapping[str, Any] | None = None, limit: int = 1000,
     ) -> Reconciled:

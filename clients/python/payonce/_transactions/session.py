@@ -7,7 +7,7 @@ from typing import Any
 
 from sqlalchemy import event, exc
 from sqlalchemy.engine import Connection
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, SessionTransactionOrigin
 
 from .._claims.attempt import enclosing
 from .._claims.claim import Claim
@@ -18,7 +18,7 @@ from .._claims.transaction import Ending, Transaction
 from .._core import switch
 from .._core.errors import log, require_postgresql
 from .._core.private import get_session_connections, wrap_checkout
-from .._core.threads import T, Work
+from .._core.threads import Work
 from .._core.wait import count_pool_share
 from .._postgres.drivers import Link, Psycopg
 from .._postgres.engine import commit_on, find_link, run_sync, wait
@@ -66,7 +66,7 @@ class SessionTransaction(Transaction, Watcher):
         self._unconnected: list[Any] = []  # the transactions whose checkout would be the handler's first
         self._postponed: dict[str, Any] = {}  # each method that leave has replaced, and its object
 
-    async def _run(self, work: Callable[[], T]) -> T:
+    async def _run[T](self, work: Callable[[], T]) -> T:
         return await run_sync(self._is_async, work)
 
     def is_blocking(self) -> bool:
@@ -76,7 +76,7 @@ class SessionTransaction(Transaction, Watcher):
         self._require_session()
         self._require_kind(is_async)
         session = self._session
-        is_explicit = getattr(getattr(session.get_transaction(), "origin", None), "name", "") == "BEGIN"  # SQLAlchemy 2
+        is_explicit = (begun := session.get_transaction()) and begun.origin is SessionTransactionOrigin.BEGIN
         if (is_explicit or session.in_nested_transaction()) and not is_nested(session):
             raise TypeError("a job commits its session, so it cannot run inside that session's begin block")
         if "_payonce" in vars(session) or vars(session).setdefault("_payonce_job", self) is not self:
@@ -130,7 +130,7 @@ class SessionTransaction(Transaction, Watcher):
         is_inside = is_in_test and key.may_lock
         return self._wait(lock_inside(key, self._build_fetch(bind)) if is_inside else claim_apart(key))
 
-    def _wait(self, work: Work[T]) -> T:
+    def _wait[T](self, work: Work[T]) -> T:
         return wait(self._is_async, work)
 
     def _build_fetch(self, connection: Any) -> Callable[[Call], Any]:
@@ -195,7 +195,7 @@ class SessionTransaction(Transaction, Watcher):
         refuse_transaction_end(statement)
 
     def note_result(self, connection: Any) -> None:
-        if commits := self._open.get(connection):  # SQLAlchemy 1.4 may pass a copy of the connection, which is ignored
+        if commits := self._open.get(connection):
             commits.has_statement = True
 
     def note_end(self, connection: Any, is_commit: bool) -> None:
@@ -345,7 +345,7 @@ class SessionTransaction(Transaction, Watcher):
         self._detach()
         if self._must_close:
             self._session.close()
-        while self._session.in_transaction():  # SQLAlchemy 1.4 rolls back one savepoint at a time
+        if self._session.in_transaction():
             self._session.rollback()
 
     def _detach(self) -> None:

@@ -7,7 +7,7 @@ import sys
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from datetime import timedelta
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
@@ -37,7 +37,6 @@ from ._middleware import get_session_key
 from ._requests import describe_request, read_key, read_note
 from ._responses import convert_response, describe_response, read_ending
 
-View = TypeVar("View", bound=Handler)
 _MIDDLEWARE = "payonce.django.Middleware"
 _MISSING_MIDDLEWARE = f'add "{_MIDDLEWARE}" at the end of MIDDLEWARE'
 _MISSING_MARKER = 'add "payonce.django.StoreResponses" at the start of MIDDLEWARE'
@@ -134,7 +133,7 @@ class Guard(Runner):
         pool = getattr(connections[self._using], "pool", None) if self._using in connections else None
         return min(count_share(None), count_share(getattr(pool, "max_size", None)))
 
-    def route(
+    def route[View: Handler](
         self, *, scope: Any, transaction: bool = False, recovers: bool = False, durable_claim: bool = False,
         lease: float | timedelta = 60, ttl: float | timedelta = 86400, limit: int = 1 << 20, store: Sequence[str] = (),
         key: Callable[[Any], object] | None = None, optional: bool = False, classify: Callable[[Response], Result | None] | None = None,

@@ -40,8 +40,8 @@ async def open_pool() -> Any:
         async def keep_session(conn: Any) -> None:
             """Does nothing. asyncpg's default reset query would add a round trip to the unguarded routes."""
 
-        options = {"reset": keep_session} if hasattr(asyncpg.Connection, "get_reset_query") else {}
-        return await asyncpg.create_pool(PLAIN_URL, min_size=0, statement_cache_size=100 if IS_DIRECT else 0, **options)
+        return await asyncpg.create_pool(
+            PLAIN_URL, min_size=0, statement_cache_size=100 if IS_DIRECT else 0, reset=keep_session)
     from psycopg_pool import AsyncConnectionPool
 
     settings = {"autocommit": True, "prepare_threshold": 0 if IS_DIRECT else None}

@@ -1,7 +1,6 @@
 """FastAPI with a synchronous SQLAlchemy session.
 
 The get_db dependency closes the session but does not commit it. The handler of /enveloped calls commit itself.
-The app also runs on FastAPI 0.92 with SQLAlchemy 1.4.
 """
 
 import os
