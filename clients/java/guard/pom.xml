@@ -12,6 +12,7 @@
     <dependency>
       <groupId>jakarta.servlet</groupId>
       <artifactId>jakarta.servlet-api</artifactId>
+      <!-- The oldest supported one, which Spring Boot 3 has. -->
       <version>6.0.0</version>
       <scope>provided</scope>
     </dependency>

@@ -27,6 +27,7 @@
         <dependency>
           <groupId>org.apache.tomcat</groupId>
           <artifactId>tomcat-dbcp</artifactId>
+          <!-- The series that works with Spring Boot 3. -->
           <version>10.1.63</version>
         </dependency>
         <dependency>
@@ -92,6 +93,7 @@
         <dependency>
           <groupId>org.mybatis.spring.boot</groupId>
           <artifactId>mybatis-spring-boot-starter</artifactId>
+          <!-- The series that works with Spring Boot 3. -->
           <version>3.0.5</version>
         </dependency>
       </dependencies>
@@ -102,6 +104,7 @@
         <dependency>
           <groupId>org.springdoc</groupId>
           <artifactId>springdoc-openapi-starter-common</artifactId>
+          <!-- The series that works with Spring Boot 3. -->
           <version>2.8.17</version>
         </dependency>
         <dependency>

@@ -25,7 +25,7 @@
       <version>${boot.version}</version>
       <scope>provided</scope>
     </dependency>
-    <!-- The starter uses these only if the application has them. -->
+    <!-- The starter uses these only if the application has them. It compiles against those of Spring Boot 3. -->
     <dependency>
       <groupId>org.springdoc</groupId>
       <artifactId>springdoc-openapi-starter-common</artifactId>
