@@ -406,7 +406,8 @@ CREATE TABLE payments.movements (
     debiting boolean NOT NULL DEFAULT false,
     -- The provider will not accept this reference for another try.
     spent boolean NOT NULL DEFAULT false,
-    -- Nothing proves that this payment is our buyer's: no report carried our mark, and another system can send its reference.
+    -- Nothing proves that this payment is our buyer's: no report carried our mark, and another system can send its
+    -- reference.
     unmarked boolean NOT NULL DEFAULT false,
     -- How many status queries remain although the attempt has a final state.
     rechecks integer NOT NULL DEFAULT 0,
