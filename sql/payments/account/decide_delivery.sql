@@ -1,4 +1,5 @@
 -- Decides whether an order's own payment makes it deliverable, from the result of decide_debt. It reads no table.
+-- The order is deliverable if reason is null. can_deliver says whether staff may withdraw its debt or end its hold.
 CREATE OR REPLACE FUNCTION payments.decide_delivery(
     p_account     payments.payment_account,
     p_is_refused  boolean,

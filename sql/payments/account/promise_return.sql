@@ -39,6 +39,7 @@ BEGIN
             v_standing, p_refund.amount - v_taken.amount, v_sent - (v_account.promised - v_standing)));
     END IF;
     v_raised := least(v_account.paid - v_account.promised,
+                      CASE WHEN p_refund.kind = 'provisional_refund' THEN p_refund.amount::bigint END,
                       greatest(p_adds - v_taken.promised, v_sent - v_account.promised, 0));
 
     UPDATE payments.movements AS m

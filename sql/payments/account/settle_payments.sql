@@ -15,9 +15,21 @@ DECLARE
     v_order    payments.orders;
     v_account  payments.payment_account;
     v_stored   payments.returns;
+    v_refund   payments.movements;
     v_withheld boolean := false;
 BEGIN
     v_order := payments.lock_order(p_merchant => p_merchant, p_order_id => p_order_id);
+    -- A statement may have shown a refund before its payment was reported.
+    FOR v_refund IN
+        SELECT m.* FROM payments.movements AS m
+          JOIN payments.movements AS c ON c.merchant = m.merchant AND c.order_id = m.order_id
+         WHERE m.merchant = p_merchant AND m.order_id = p_order_id
+           AND (m.kind = 'provisional_refund' AND m.promised IS NULL
+                AND c.movement_id = m.of_id AND c.kind = 'charge' AND c.status = 'succeeded') IS TRUE
+    LOOP
+        PERFORM payments.promise_return(p_refund => v_refund);
+    END LOOP;
+
     FOR v_account IN SELECT * FROM payments.list_payments(p_order => v_order) LOOP
         CONTINUE WHEN v_account.hold = 'provisional';
         IF v_account.charge_id = v_order.paid_charge_id THEN

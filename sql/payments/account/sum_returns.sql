@@ -8,8 +8,9 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_sums   payments.payment_sums;
-    v_listed record;
+    v_sums            payments.payment_sums;
+    v_has_provisional boolean;
+    v_listed          record;
 BEGIN
     SELECT coalesce(sum(m.amount) FILTER (WHERE s.state = 'refunded'), 0)::bigint,
            coalesce(sum(m.amount) FILTER (WHERE s.state = 'underway'), 0)::bigint,
@@ -24,9 +25,9 @@ BEGIN
            coalesce(sum(m.amount) FILTER (WHERE s.state = 'contested'), 0)::bigint,
            coalesce(sum(greatest(m.amount + coalesce(m.reinstated, 0) - p_charge.amount, 0))
                     FILTER (WHERE s.state IN ('lost', 'contested')), 0)::bigint,
-           CASE WHEN bool_or(s.state = 'provisional') THEN NULL ELSE 0::bigint END
+           bool_or(s.state = 'provisional')
       INTO v_sums.refunded, v_sums.underway, v_sums.running, v_sums.awaited, v_sums.external, v_sums.waiting,
-           v_sums.at_provider, v_sums.lost, v_sums.contested, v_sums.exchange, v_sums.unrecorded
+           v_sums.at_provider, v_sums.lost, v_sums.contested, v_sums.exchange, v_has_provisional
       FROM payments.movements AS m,
            LATERAL (SELECT CASE
                WHEN m.kind NOT IN ('refund', 'dispute') THEN 'provisional'
@@ -39,8 +40,9 @@ BEGIN
      WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id AND m.of_id = p_charge.movement_id;
     v_sums.paid := p_charge.amount::bigint;
     v_sums.overflow := 0;
-    IF v_sums.unrecorded IS NOT NULL THEN
-        RETURN v_sums; -- The payment has no provisional movement.
+    v_sums.unrecorded := 0;
+    IF v_has_provisional IS NOT TRUE THEN
+        RETURN v_sums;
     END IF;
 
     v_listed := payments.sum_provisional_returns(p_charge => p_charge);

@@ -58,6 +58,7 @@ BEGIN
             v_evidence.amount := CASE WHEN v_known.amount_unknown IS NOT TRUE THEN v_known.amount END;
             v_evidence.currency := v_known.currency;
         END IF;
+        v_evidence.trade_no := coalesce(v_known.trade_no, p_evidence.trade_no);
         v_evidence.paid_at := coalesce(p_evidence.paid_at, v_known.paid_at);
         v_payment := payments.add_payment(
             p_merchant => v_merchant, p_evidence => v_evidence, p_request => p_request, p_cause => v_cause);

@@ -42,9 +42,12 @@ BEGIN
         v_row.currency := p_evidence.currency;
         v_row.amount_unknown := CASE WHEN v_request.movement_id IS NULL THEN true END;
     END IF;
+    IF num_nonnulls(p_evidence.refund_amount, p_evidence.dispute_amount) = 0 THEN -- Those may have their own IDs.
+        v_row.trade_no := coalesce(v_row.trade_no, p_evidence.trade_no);
+    END IF;
     UPDATE payments.movements AS m
        SET held = v_row.held, named_id = v_row.named_id, unmarked = v_row.unmarked, amount = v_row.amount,
-           currency = v_row.currency, amount_unknown = v_row.amount_unknown
+           currency = v_row.currency, amount_unknown = v_row.amount_unknown, trade_no = v_row.trade_no
      WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
     PERFORM payments.add_provider_ids(p_merchant => v_row.merchant, p_charge_id => v_row.movement_id,
                                       p_ids => array_remove(p_evidence.other_ids, v_row.trade_no));

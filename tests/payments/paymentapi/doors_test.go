@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -236,12 +237,31 @@ func TestUndoingAStatementOwesTheDebtThatItsRefundHadPaid(t *testing.T) {
 	}
 }
 
+func TestUndoingAStatementThatPrecededThePaymentLeavesNoDebt(t *testing.T) {
+	t.Parallel()
+	began, p := time.Now(), newPurchase(t, wechatQR)
+	p.start()
+	p.act("pay")
+	late := p.takeWebhooks()
+	p.refundInDashboard(300)
+	p.importStatements(began)
+	p.reviewStatementsLater()
+	p.deliver(late)
+	p.expect(p.refundAmount("k1", "r1", 200), http.StatusCreated)
+	p.deliver(p.takeWebhooks())
+	require.EqualValues(t, 500, p.readOrder().Payments[0].Promised)
+	p.undoStatements(began)
+	require.EqualValues(t, 200, p.readOrder().Payments[0].Promised)
+	p.expectAccount("paid", nil)
+}
+
 func TestUndoingAStatementRemovesItsChargeback(t *testing.T) {
 	t.Parallel()
 	began, p := time.Now(), newPurchase(t, twoctwopHosted)
 	p.complete()
 	before := p.describeMoney()
-	require.NoError(t, p.simulator.Differ(pspsim.Difference{Provider: "2c2p", OutTradeNo: "order1", Difference: "disputed"}))
+	chargeback := pspsim.Difference{Provider: "2c2p", OutTradeNo: "order1", Difference: "disputed"}
+	require.NoError(t, p.simulator.Differ(chargeback))
 	p.importStatements(began)
 	p.expectWithheld("disputed")
 	p.undoStatements(began)

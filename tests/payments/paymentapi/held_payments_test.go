@@ -213,6 +213,35 @@ func TestRefundOfAnUnknownOrdersPaymentEndsItsCase(t *testing.T) {
 	require.Zero(t, p.sum("SELECT count(*) FROM payments.orders"), "no order is invented")
 }
 
+// 2C2P's webhook about a refund has no ID of the payment.
+func TestPaymentThatItsRefundHasRevealedIsBookedOnce(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, twoctwopHosted, func(o *setupOptions) { o.config.NumberPrefix = "shop" })
+	p.told("2c2p", psp.Notification{
+		Event: psp.EventRefundPartial, Key: "refunded", Number: "shoporder1", RefundTradeNo: "R1",
+		Money: fen(1000), Refunded: fen(300),
+	})
+	p.told("2c2p", psp.Notification{
+		Event: psp.EventPaid, Key: "paid", Number: "shoporder1", TradeNo: "T1", Money: fen(1000),
+	})
+	require.Equal(t, 1000, p.sum("SELECT sum(amount) FROM payments.movements WHERE kind = 'charge'"))
+	require.Equal(t, 1, p.sum("SELECT count(*) FROM payments.movements WHERE trade_no = 'T1'"))
+	p.expectCases("unknown_order")
+}
+
+func TestRefundOfTheOrdersAmountDoesNotEndAnOverpaymentsCase(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, twoctwopHosted)
+	p.start()
+	p.actAndReport("pay_more")
+	p.told("2c2p", psp.Notification{
+		Event: psp.EventRefundPartial, Key: "refunded", Number: "order1", RefundTradeNo: "R1", Refunded: fen(1000),
+	})
+	p.expectAccount("under_review", nil, "amount_mismatch")
+	p.resolveCase("amount_mismatch")
+	p.expectAccount("unpaid", nil)
+}
+
 func TestImportTakesOverAHeldPayment(t *testing.T) {
 	t.Parallel()
 	m := newMover(t, "alipay")
