@@ -152,7 +152,7 @@ var columnsSince43 = map[string]string{
 	"guard.operator_log WHERE downstream_key IS NOT NULL":                     "key, downstream_key",
 	"payments.movements WHERE destination = 'merchant'":                       "movement_id, destination",
 	"payments.movements WHERE destination = 'waiting'":                        "movement_id, destination",
-	"payments.movements WHERE promised > 0":                                   "movement_id, promised",
+	"payments.movements WHERE promised > 0 AND origin = 'client'":             "movement_id, promised",
 	"payments.movements WHERE origin = 'imported_paid'":                       "movement_id, status, paid_at",
 	"payments.movements WHERE origin = 'imported_unpaid'":                     "movement_id, status",
 	"payments.cases WHERE order_id = 'written-off' AND written_off = 300":     "case_id, written_off",
@@ -289,8 +289,20 @@ func readContents(t *testing.T, release Release, conn *pgx.Conn) []string {
 	if queryStrings(t, conn, "SELECT (to_regclass('payments.returns') IS NOT NULL)::text")[0] == "true" {
 		sql = strings.ReplaceAll(sql, "payments.refusals", "payments.returns")
 	}
-	return queryStrings(t, conn, sql)
+	return queryStrings(t, conn, withoutBookedMoney.Replace(sql))
 }
+
+// isBooked matches a movement m that the upgrade adds for money that stood only in a case.
+const isBooked = `(to_jsonb(m) ->> 'held' IS NOT NULL OR starts_with(m.kind, 'provisional_'))`
+
+// withoutBookedMoney hides those movements from a query. It also hides the cases of the half-paid orders, which the
+// upgrade replaces with a hold. held_payments_test.go checks both.
+var withoutBookedMoney = strings.NewReplacer(
+	"FROM payments.movements", "FROM (SELECT * FROM payments.movements AS m WHERE NOT "+isBooked+") AS m",
+	"FROM payments.provider_ids", `FROM (SELECT * FROM payments.provider_ids WHERE charge_id NOT IN (
+		SELECT movement_id FROM payments.movements AS m WHERE `+isBooked+")) AS i",
+	"FROM payments.cases", "FROM (SELECT * FROM payments.cases WHERE NOT starts_with(order_id, 'halfpaid')) AS c",
+)
 
 // TestReleasedData upgrades the database that each release wrote, and continues the work in it. Each change tries
 // every release on the oldest PostgreSQL, and the newest release on every PostgreSQL.
@@ -331,7 +343,7 @@ func upgradeDump(t *testing.T, release Release, db *pgtest.DB) {
 	requireEveryState(t, release, conn)
 	contents, waiting := readContents(t, release, conn), queryStrings(t, conn, waitingWebhooksSQL)
 	const listOpenCases = "SELECT kind FROM payments.cases WHERE resolved_at IS NULL AND "
-	openCases := queryStrings(t, conn, listOpenCases+"kind <> 'order_held'")
+	openCases := queryStrings(t, conn, listOpenCases+"kind <> 'order_held' AND order_id <> 'halfpaid'")
 
 	dir := folder(t)
 	program, err := testenv.Build(t.Context(), dir)

@@ -26,7 +26,7 @@ const listMoneyRows = `SELECT m::text FROM payments.movements AS m UNION ALL SEL
 func upgradeUnderOldServers(t *testing.T, db *pgtest.DB, firstFlags ...string) {
 	released := releasedProgram(t, lastRelease)
 	runCommand(t, db, released, append([]string{"migrate"}, firstFlags...)...)
-	d := startDeployment(t, db, released, servertest.Build(t), "")
+	d := startDeployment(t, db, released, servertest.Build(t), "none")
 	if serversStopFirst {
 		d.requireOldServersWriteNothing()
 		return

@@ -95,7 +95,11 @@ func startReleased(t *testing.T, release Release) *rolling {
 	t.Helper()
 	db, released := pgtest.Empty(t), releasedProgram(t, release)
 	require.Contains(t, runCommand(t, db, released, "migrate"), fmt.Sprintf("schema version %d ", release.Schema))
-	return startRolling(t, db, released, servertest.Build(t), "")
+	prefix := ""
+	if release.Schema >= 43 { // Since 0.12.0, a new database needs this choice.
+		prefix = "none"
+	}
+	return startRolling(t, db, released, servertest.Build(t), prefix)
 }
 
 // startRolling starts two servers of the program that has migrated the database. Their merchant gets the prefix,

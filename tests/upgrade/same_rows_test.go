@@ -11,15 +11,23 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/payonce/payonce/internal/testkit/pgtest"
 	"github.com/payonce/payonce/migrations"
 )
 
+// hasNoBookedMoney leaves out the orders whose money the last release kept in cases, or wrote off. This upgrade books
+// that money, which held_payments_test.go checks. Compare all rows again after a release.
+const hasNoBookedMoney = ` WHERE order_id NOT IN (SELECT order_id FROM payments.cases WHERE written_off > 0 OR kind IN (
+	'amount_mismatch', 'earlier_payment', 'unknown_order', 'unknown_charge', 'unknown_payment', 'paid_twice',
+	'unknown_refund', 'disputed'))`
+
 var comparedTables = []string{
-	"guard.idempotency_keys", "payments.orders", "payments.order_items", "payments.movements", "payments.returns",
-	"payments.cases", "payments.journal",
+	"guard.idempotency_keys", "payments.order_items", "payments.orders" + hasNoBookedMoney,
+	"payments.movements" + hasNoBookedMoney, "payments.returns" + hasNoBookedMoney,
+	"payments.cases" + hasNoBookedMoney, "payments.journal" + hasNoBookedMoney,
 }
 
 // comparedAs has the columns whose values may differ, each with the part that must be equal. Empty it after a release.
@@ -75,7 +83,7 @@ func TestUpgradeStoresWhatTheLastReleaseStored(t *testing.T) {
 		for _, table := range comparedTables {
 			columns := listComparedColumns(t, want, strings.Fields(table)[0])
 			rows := readRows(t, want, table, columns, began)
-			require.Equal(t, rows, readRows(t, got, table, columns, began), table)
+			assert.ElementsMatch(t, rows, readRows(t, got, table, columns, began), table)
 			compared += len(rows)
 		}
 		require.Greater(t, compared, 100)
