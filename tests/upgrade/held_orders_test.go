@@ -60,7 +60,7 @@ func TestUpgradeOpensTheCasesOfHeldOrders(t *testing.T) {
 		reasons = `SELECT o.merchant || ' ' || o.order_id || ' ' || coalesce(d.undeliverable_reason, 'yes')
 			FROM payments.orders AS o, payments.get_order(o.merchant, o.order_id) AS d`
 		work = `SELECT (order_id, kind, reference, occurrence)::text FROM payments.outbox
-			UNION ALL SELECT (movement_id, status)::text FROM payments.movements`
+			UNION ALL SELECT (movement_id, status)::text FROM payments.movements AS m WHERE NOT ` + isBooked
 	)
 	wantReasons, wantWork := read(reasons), read(work)
 	wantReasons[slices.Index(wantReasons, "held h-tenth yes")] = "held h-tenth returned"

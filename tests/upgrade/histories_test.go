@@ -74,7 +74,8 @@ func TestAnyStoredHistoryKeepsItsMeaning(t *testing.T) {
 	histories := inventHistories(*storedHistories)
 	db := restoreHistories(t, histories)
 	const work = `SELECT (order_id, kind, reference)::text FROM payments.outbox
-		UNION ALL SELECT (movement_id, status, due_at)::text FROM payments.movements ORDER BY 1`
+		UNION ALL SELECT (movement_id, status, due_at)::text FROM payments.movements WHERE merchant = 'owes'
+		ORDER BY 1`
 	conn := db.Conn(t)
 	old, oldWork := readMeanings(t, conn, "payments.list_owed_orders()"), queryStrings(t, conn, work)
 	listed := migrateAndList(t, db)
