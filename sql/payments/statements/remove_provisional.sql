@@ -11,10 +11,12 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_row     payments.movements;
-    v_later   payments.movements;
-    v_paid    bigint;
-    v_account payments.payment_account;
+    v_row      payments.movements;
+    v_later    payments.movements;
+    v_paid     bigint;
+    v_account  payments.payment_account;
+    v_before   bigint;
+    v_promised bigint;
 BEGIN
     PERFORM payments.lock_order(p_merchant => p_movement.merchant, p_order_id => p_movement.order_id);
     DELETE FROM payments.movements AS m
@@ -50,10 +52,25 @@ BEGIN
 
     -- What has gone back stays promised. A reported refund may have relied on the promise that was just retracted.
     v_account := payments.get_account(p_merchant => v_row.merchant, p_charge_id => v_row.of_id);
+    SELECT r.promised INTO v_before
+      FROM payments.returns AS r
+     WHERE r.merchant = v_row.merchant AND r.order_id = v_row.order_id AND r.charge_id = v_row.of_id;
     UPDATE payments.returns AS r
        SET promised = greatest(
                r.promised, least(v_account.paid, r.promised + v_row.promised, v_account.refunded + v_account.underway))
-     WHERE r.merchant = v_row.merchant AND r.order_id = v_row.order_id AND r.charge_id = v_row.of_id;
+     WHERE r.merchant = v_row.merchant AND r.order_id = v_row.order_id AND r.charge_id = v_row.of_id
+    RETURNING r.promised INTO v_promised;
+    -- What stays promised only for another provisional refund must go when that one does.
+    v_promised := v_promised - greatest(v_before, v_account.refunded - v_account.unrecorded + v_account.underway);
+    SELECT * INTO v_later
+      FROM payments.movements AS m
+     WHERE m.merchant = v_row.merchant AND m.order_id = v_row.order_id AND m.of_id = v_row.of_id
+       AND (m.kind = 'provisional_refund') IS TRUE
+     ORDER BY m.updated_at
+     LIMIT 1;
+    UPDATE payments.movements AS m
+       SET promised = coalesce(m.promised, 0) + v_promised
+     WHERE m.merchant = v_row.merchant AND m.movement_id = v_later.movement_id AND v_promised > 0;
 END;
 $function$;
 

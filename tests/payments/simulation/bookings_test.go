@@ -9,6 +9,12 @@ import (
 
 func TestBookings(t *testing.T) { runFirstSeeds(t, newBookingsHistory) }
 
+// In the first history, an undone statement has two refunds that together exceed the payment. In the second, a replaced
+// write-off keeps back a part of a refused order's refund.
+func TestRegressionSeedsOfBookings(t *testing.T) {
+	requirePassing(t, newBookingsHistory, 157100019, 157100065)
+}
+
 func TestBrokenRulesOfBookingsAreFound(t *testing.T) {
 	l := newLab(t)
 	check := func(relevant func(setup) bool, m mutation) { l.requireFoundIn(t, newBookingsHistory, m, relevant) }
