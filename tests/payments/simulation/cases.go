@@ -175,6 +175,7 @@ func (w *world) resolveBlockingCases(in *installation) {
 	for _, c := range listCases(in) {
 		if c.Kind == "earlier_payment" && c.ResolvedAt == nil {
 			w.logf("support resolves case %s", c.Kind)
+			w.findTrade(c.Detail.TradeNo).isDisowned = true
 			stop := w.checkInMeanwhile(in)
 			_, err := in.db.desk.ResolveCase(w.t.Context(), c.ID, "support", "checked")
 			stop()

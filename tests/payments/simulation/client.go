@@ -241,6 +241,7 @@ func (w *world) send(i *intent) {
 	}
 	o.touch()
 	checkReservation := w.watchReservation(i)
+	mustWait := i.op == opCharge && len(i.requests) == 0 && w.awaitsStaff(o)
 	i.requests = append(i.requests, sent)
 	w.runAs(cause{request: sent}, func() {
 		i.last = w.call(o.shop, http.MethodPost, "/v1/"+i.op+"s", i.key, i.body)
@@ -254,6 +255,9 @@ func (w *world) send(i *intent) {
 	w.count("response", i.op, i.last.String())
 	w.checkResponse(i)
 	checkReservation()
+	if mustWait && i.last.code == http.StatusCreated && w.awaitsStaff(o) {
+		w.violateOrderf(o, "booking/charged_again", "%s was accepted, although its buyer may have paid already", i.name)
+	}
 	if len(i.last.NextAction) > 0 {
 		w.checkOffer(i)
 		if t := w.tradeBehind(i.last.NextAction); t != nil && i.method.direct {

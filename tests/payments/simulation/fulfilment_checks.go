@@ -174,7 +174,7 @@ func (w *world) findUnfulfilled(o *order) *trade {
 		isSettled := isPaying && o.shipments > 0 || w.sumReturned(t) >= t.Paid || w.isLeftAlone(t)
 		if !isSettled && !slices.ContainsFunc(cases, func(c ledger.Case) bool {
 			if t.mustBeHeld() {
-				return c.IsOpen(heldKinds...) && c.Detail.TradeNo == t.TradeNo
+				return (c.IsOpen(heldKinds...) || c.IsOpen(provisionalKinds...)) && c.Detail.TradeNo == t.TradeNo
 			}
 			return isPaying && c.IsOpen(undeliveredKinds...) || !isPaying && rules.ReportsExcess(c, &t.Payment)
 		}) {
@@ -235,7 +235,7 @@ func (w *world) checkHandOver(o *order) {
 			"lost_commits":  w.hasRecovered(),
 			"lost_dispute":  some(func(t *trade) bool { return t.EverDisputed }),
 			"resolved_case": o.closedCases > 0,
-			"remainder":     some(func(t *trade) bool { return t.Redirected > 0 }),
+			"remainder":     some(func(t *trade) bool { return t.Redirected > 0 || t.replaced+t.mayBeReplaced > 0 }),
 			"reversed":      len(o.mistaken) > 0,
 		}
 		if !isTrue[cause] {

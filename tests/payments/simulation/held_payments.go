@@ -12,6 +12,9 @@ import (
 // heldKinds are the kinds of case of a payment that matches no request.
 var heldKinds = []string{"amount_mismatch", "earlier_payment", "unknown_order", "unknown_charge", "unverified_payment"}
 
+// provisionalKinds are the kinds of case of such a payment while only a statement shows it.
+var provisionalKinds = []string{"unknown_payment", "paid_twice"}
+
 // addHeldPaymentActions lets staff decide about a held payment by what the provider's portal shows. workOnCase covers
 // those whose debt payonce can state.
 func (w *world) addHeldPaymentActions(a actions) {

@@ -50,7 +50,7 @@ func (w *world) checkFinalStatuses(in *installation) {
 		}
 		var kept int64
 		for _, t := range o.payments() {
-			if !w.isLeftAlone(t) && !w.hasNoOrder(t) {
+			if !t.isDisowned && !w.isLeftAlone(t) {
 				kept += t.Paid - t.sumRefunded() - t.Disputed - t.transferred
 			}
 		}

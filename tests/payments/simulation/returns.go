@@ -267,6 +267,7 @@ func (w *world) reopenCase(t *trade, id int64) {
 	})
 	amount := t.unrecorded[id]
 	t.undo(id)
+	t.isDisowned = false
 	delete(t.unrecorded, id)
 	if amount > 0 {
 		w.transfer(t, amount, nil)
