@@ -218,8 +218,8 @@ var cases = map[string]advice{
 		"订单曾记为已支付，但{provider}报告的付款金额与之不符。",
 	}),
 	"order_held/written_off": describeHold(i18n.Text{
-		"Money went back after a write-off, and the records do not say whether the buyer also got a transfer.",
-		"核销之后又有款项退回，现有记录无法说明买家是否还收到过转账。",
+		"Staff wrote money off earlier, and the records do not say whether the buyer got a transfer for it.",
+		"此前曾核销过款项，现有记录无法说明买家是否为此收到过转账。",
 	}),
 	"refunded_twice": {
 		i18n.Text{"Possibly refunded twice", "可能重复退款"},
@@ -644,7 +644,7 @@ func Describe(locale i18n.Locale, c Case) Advice {
 	action, text.todo = revise(c, action, text.todo)
 	if c.Resolved {
 		action, text.todo = "", isClosed
-		if c.WrittenOff > 0 {
+		if c.WrittenOff > 0 && (c.Kind != "amount_mismatch" || c.fact("amount") != "") { // 2C2P gives no amount.
 			facts["written_off"] = locale.Money(c.WrittenOff, c.Currency)
 		}
 	}

@@ -16,11 +16,18 @@ func describeHeldPayment(title, happened, check i18n.Text) advice {
 }
 
 var (
+	// subtractRepaid keeps staff from refunding a transfer again, which the provider knows nothing of.
+	subtractRepaid = i18n.Text{
+		"[The buyer has {repaid} back already, including recorded transfers, so do not return that again. ]",
+		"[买家已收回{repaid}（含已登记的转账），请勿重复退回。]",
+	}
 	returnHeld = i18n.Text{
-		"If the money must go back, refund what is left of it[, at most {at_stake},] in {portal}. " +
+		subtractRepaid[0] + "If the money must go back, refund what is left of it[, at most {at_stake},] " +
+			"in {portal}. " +
 			"This case closes by itself once {provider} has reported all of it as returned. " +
 			"Write it off only if you keep the money, if it has gone back already, or if it is not yours to return.",
-		"如需退回，请在{portal}退回其剩余款项[（最多{at_stake}）]。{provider}确认款项已全部退回后，本事项会自动关闭。" +
+		subtractRepaid[1] + "如需退回，请在{portal}退回其剩余款项[（最多{at_stake}）]。" +
+			"{provider}确认款项已全部退回后，本事项会自动关闭。" +
 			"仅在保留款项、款项已经退回，或该款项不应由您退回时，才请核销。",
 	}
 	refundHeld = i18n.Text{

@@ -45,10 +45,11 @@ var (
 	// returnRest replaces decideHold if the order cannot be delivered, for example because it is refused.
 	returnRest = i18n.Text{
 		"Check in {portal} what is left of the payment[ {trade_no}].\n" +
+			subtractRepaid[0] +
 			"Refund that rest[, at most {at_stake}], or repay it in another way and record that. This case closes by " +
 			"itself when nothing is left. Write the rest off only if you keep the money or it has already gone back.",
 		"请在{portal}核对该笔付款[（交易号{trade_no}）]的剩余金额。\n" +
-			"退回剩余款项[（最多{at_stake}）]，或线下退款并登记。款项全部退回后，本事项会自动关闭。" +
+			subtractRepaid[1] + "退回剩余款项[（最多{at_stake}）]，或线下退款并登记。款项全部退回后，本事项会自动关闭。" +
 			"仅在保留款项或款项已经退回时，才请核销剩余款项。",
 	}
 	reviewWriteOff = i18n.Text{

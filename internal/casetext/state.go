@@ -96,6 +96,9 @@ func (s *State) addFacts(locale i18n.Locale, c Case, facts i18n.Facts) {
 	if s.AtStake > 0 && !s.UnknownRemainder {
 		facts["at_stake"] = locale.Money(s.AtStake, c.Currency)
 	}
+	if s.Refunded > 0 {
+		facts["repaid"] = locale.Money(s.Refunded, c.Currency)
+	}
 	if s.WrittenOff > 0 {
 		facts["written_off"] = locale.Money(s.WrittenOff, c.Currency)
 	}

@@ -152,7 +152,9 @@ func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, c op
 		return printRejection(cmd, caseResult{ID: c.ID, Outcome: outcome}, why)
 	}
 	message := fmt.Sprintf("resolved case %d", c.ID)
-	if state.AtStake > 0 {
+	if _, hasAmount := c.Detail["amount"]; state.IsHeld && !hasAmount {
+		message += ", and wrote off whatever has not gone back"
+	} else if state.AtStake > 0 {
 		message += ", and wrote off " + amount(state.AtStake, c.Currency)
 	}
 	return printResult(cmd, caseResult{c.ID, outcome, state.AtStake}, message)

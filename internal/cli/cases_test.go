@@ -35,7 +35,7 @@ func TestCasesList(t *testing.T) {
 	text, code = command(t, "", "cases", "list", "--database-url", db.URL)
 	require.Zero(t, code, text)
 	require.Regexp(t, `(?m)^CASE +ORDER +OPENED +RESPOND BY +WHAT HAPPENED +WHAT TO DO +MERCHANT$`, text)
-	require.Regexp(t, `(?ms)^2 +order-1 .*^1 +nobodys +\S+Z +- +Payment without an order +\S[^\n]* refund the payment T9 `, text)
+	require.Regexp(t, `(?ms)^2 +order-1 .*^1 +nobodys +\S+Z +- +Payment without an order +\S[^\n]* this payment \(T9\)`, text)
 
 	for filters, want := range map[string][]int64{
 		"":                                 {2, 1},
@@ -112,7 +112,7 @@ func TestCasesResolve(t *testing.T) {
 
 	text, code = resolve("yes\n", "1", "--reason", "refunded at Alipay, ticket 4711", "--actor", "ann")
 	require.Zero(t, code, text)
-	require.Contains(t, text, "resolved case 1\n")
+	require.Contains(t, text, "resolved case 1, and wrote off ¥10.50\n")
 	require.Equal(t, "1", open())
 	journalled := `SELECT pg_catalog.string_agg(order_id || ' ' || detail::text, ', ') FROM payments.journal WHERE event = 'operator_resolve_case'`
 	entry := `nobodys {"kind": "unknown_order", "actor": "ann", "reason": "refunded at Alipay, ticket 4711", "case_id": 1}`

@@ -188,14 +188,20 @@ func paymentList(
 					because = "Submitted; its money has yet to arrive."
 				} else if p.Manual && p.Status != "failed" {
 					because = "Repaid outside the provider."
+				} else if p.Held != "" {
+					because = "Held (" + p.Held + "); it pays no order."
+				}
+				paid := amount(p.Amount, p.Currency)
+				if p.AmountUnknown {
+					paid = "unknown"
 				}
 				if l.isForPerson {
 					p.Status = p.ShownAs
 				}
 				noted := map[string]string{"DISPUTE": p.Dispute, "REASON": p.Reason}[note]
 				return []string{
-					formatTime(v, p.CreatedAt), p.OrderID, p.ID, p.Status, amount(p.Amount, p.Currency), p.Provider, derefOrDash(p.TradeNo), because,
-					orDash(noted), orDash(p.Subject),
+					formatTime(v, p.CreatedAt), p.OrderID, p.ID, p.Status, paid, p.Provider, derefOrDash(p.TradeNo),
+					because, orDash(noted), orDash(p.Subject),
 				}
 			}}
 		},

@@ -36,7 +36,7 @@ func TestReconcileReportsDisputes(t *testing.T) {
 	dispute := `{"provider":"stripe","action":"dispute","out_trade_no":"` + s.simulator.Ledger()[0].OutTradeNo + `"}`
 	s.simulator.Handler().ServeHTTP(httptest.NewRecorder(),
 		httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/buyer", strings.NewReader(dispute)))
-	require.Regexp(t, `^dispute events recorded: [12]; see payonce cases list\n$`, s.reconcile())
+	require.Regexp(t, `^refund and dispute events recorded: [12]\n$`, s.reconcile())
 	require.Equal(t, "nothing is due\n", s.reconcile())
 
 	require.NoError(t, s.simulator.Arm(pspsim.Fault{Provider: "stripe", Op: "query", Fault: "rate_limit"}))

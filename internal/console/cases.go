@@ -60,7 +60,10 @@ func (v *visit) card(one operator.Case) caseCard {
 		(advisesRefund(one, card.Action) || card.Action == casetext.CheckRepayment)
 	card.Reopens = v.canWrite && one.WrittenOff > 0
 	if one.State != nil && one.State.Follows != "" {
-		card.Delivers, card.Repays, card.Closes = one.State.CanDeliver, one.State.ChargeID, "write_off"
+		card.Delivers, card.Closes = one.State.CanDeliver, "write_off"
+		if one.Known { // A transfer is recorded on the order's page.
+			card.Repays = one.State.ChargeID
+		}
 		if card.UnknownRemainder {
 			card.Closes = "write_off_unknown"
 		}

@@ -30,6 +30,7 @@ type listRow struct {
 	Delivery          string
 	At                time.Time
 	Submitted, Manual bool
+	AmountUnknown     bool
 	operator.Purchase
 }
 
@@ -218,6 +219,7 @@ func (b *listBody) add(locale i18n.Locale, lines []operator.PaymentLine, why fun
 		row := listRow{
 			Merchant: m.Merchant, OrderID: m.OrderID, State: m.ShownAs, Provider: m.Provider, TradeNo: orEmpty(m.TradeNo), Amount: m.Amount, Currency: m.Currency, At: m.CreatedAt,
 			Purchase: m.Purchase, Reason: m.Reason, Submitted: m.Submitted, Manual: m.Manual, Refunded: m.Refunded,
+			AmountUnknown: m.AmountUnknown,
 		}
 		if m.Status == "failed" {
 			row.Why = why(locale, m.Provider, orEmpty(m.FailureCode), orEmpty(m.FailureMessage))

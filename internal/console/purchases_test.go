@@ -107,8 +107,11 @@ func TestListsMarkAndFilterDisputes(t *testing.T) {
 	}
 	awaitDisputes("succeeded pending failed")
 	_, err := h.conn.Exec(t.Context(), `
-		SELECT payments.open_case('shop', 'disputed', 'reported', NULL, 'line', jsonb_build_object('amount', -1000, 'trade_no', $1::text))`,
-		h.one(`SELECT trade_no FROM payments.movements WHERE order_id = 'reported'`))
+		INSERT INTO payments.movements (merchant, order_id, of_id, movement_id, kind, status, origin, idempotency_key,
+		                                fence, provider, amount, currency, created_at, updated_at)
+		VALUES ('shop', 'reported', $1, 'st_1_line', 'provisional_dispute', 'pending', 'external', '', 0, 'stripe',
+		        1000, 'USD', now(), now())`,
+		h.one(`SELECT movement_id FROM payments.movements WHERE order_id = 'reported'`))
 	require.NoError(t, err)
 
 	found := ann.get("/console/search?q=" + url.QueryEscape(h.one(`SELECT string_agg(trade_no, ' ') FROM payments.movements WHERE kind = 'dispute'`))).text()

@@ -119,7 +119,9 @@ func TestCSV(t *testing.T) {
 	require.Equal(t, []string{"time (UTC+8)", "merchant", "order", "state", "provider", "currency", "amount", "refunded", "subject", "dispute", "metadata", "deliverable"}, orders[0])
 	require.Equal(t, []string{"shop", "'=order 2", "processing", "stripe", "USD", "0.50", "0.00"}, orders[1][1:8])
 	require.Equal(t, []string{"shop", "Order-1", "partially_refunded", "alipay", "CNY", "12.34", "0.34"}, orders[2][1:8])
-	require.Contains(t, write(operator.ListPayments, operator.Query{State: "succeeded"})[1], trade+"\t")
+	paid := write(operator.ListPayments, operator.Query{State: "succeeded"})
+	require.Subset(t, paid[1], []string{"nobodys", "10.50", "unmatched"})
+	require.Contains(t, paid[2], trade+"\t")
 	require.Equal(t, "0.34", write(operator.ListRefunds, operator.Query{})[1][11])
 	require.Equal(t, "10.50", write(operator.ListCases, operator.Query{})[1][12])
 

@@ -130,6 +130,8 @@ type PaymentLine struct {
 	Refunded int64 `json:"refunded,omitempty"`
 	// Held says why this payment matches no request.
 	Held string `json:"held,omitempty"`
+	// AmountUnknown means that the provider gave no amount, so that Amount is only that of the request.
+	AmountUnknown bool `json:"amount_unknown,omitempty"`
 	// ShownAs is Status, except that a fully refunded charge is "refunded", a replaced one is "closed", and a held one
 	// is "unmatched".
 	ShownAs string `json:"shown_as"`
@@ -142,7 +144,7 @@ func (p *PaymentLine) derive() {
 		p.Refunded = p.ChargeRefunded
 	}
 	switch p.ShownAs = p.Status; {
-	case p.Refunded >= p.Amount:
+	case p.Refunded >= p.Amount && !p.AmountUnknown:
 		p.ShownAs = stateRefunded
 	case p.Held != "":
 		p.ShownAs = "unmatched"

@@ -30,6 +30,9 @@ func read(t *testing.T, order string) operator.Order {
 			movements[i].Currency, movements[i].UpdatedAt = "CNY", time.Date(2026, 12, 20, 12, 3, 12, 0, time.UTC)
 		}
 	}
+	for i := range found.Disputes {
+		found.Disputes[i].Currency = "CNY"
+	}
 	return found
 }
 

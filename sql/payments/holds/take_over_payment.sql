@@ -1,5 +1,6 @@
 -- Replaces a held or provisional payment by the charge that it has turned out to be. The charge gets its refunds, its
 -- disputes and its IDs. The hold's case is resolved, and its write-off ends, because that money now has an owner.
+-- That write-off may stand for a transfer, so the charge's order is then held until staff decide.
 --
 -- The rows are deleted and inserted, because their merchant may change, and Citus cannot update that column.
 --
@@ -41,7 +42,8 @@ BEGIN
 
     DELETE FROM payments.returns AS r
      WHERE r.merchant = p_held.merchant AND r.order_id = p_held.order_id AND r.charge_id = p_held.movement_id
-    RETURNING nullif(r.hold, 'unconfirmed') INTO v_hold;
+    RETURNING coalesce(nullif(r.hold, 'unconfirmed'), CASE WHEN r.written_off > r.replaced THEN 'written_off' END)
+         INTO v_hold;
     v_hold := CASE WHEN p_held.amount_unknown AND p_charge.held IS NULL THEN 'amount_mismatch' ELSE v_hold END;
     IF v_hold IS NOT NULL OR v_promised > 0 THEN
         INSERT INTO payments.returns (order_id, merchant, charge_id, provider, ordered_at, promised, hold)

@@ -127,7 +127,7 @@ BEGIN
           FROM (SELECT coalesce(m.retry_of, m.movement_id) AS id, m.movement_id, m.order_id, m.merchant, m.status, m.provider, m.method,
                        m.attempt, m.amount, m.currency, m.number, m.trade_no, m.of_id AS charge_id, m.failure_kind, m.failure_code, m.failure_message,
                        m.created_at, m.updated_at, m.submitted AND m.status = 'pending' AS submitted, m.origin = 'manual' AS manual,
-                       m.held, m.reason, CASE WHEN m.kind = 'refund' THEN m.metadata END AS metadata
+                       m.held, m.amount_unknown, m.reason, CASE WHEN m.kind = 'refund' THEN m.metadata END AS metadata
                   FROM (%s) AS m
                  WHERE %s AND m.kind = $1 AND ($2 IS NULL OR m.merchant = $2) AND ($3 IS NULL OR m.status = $3)
                    AND ($4 IS NULL OR m.provider = $4)

@@ -264,6 +264,27 @@ func TestImportTakesOverAHeldPayment(t *testing.T) {
 	require.Equal(t, "order_paid", m.chargeAgain("order1").field(t, "code"))
 }
 
+func TestImportOfAPaymentThatWasWrittenOffAsksStaff(t *testing.T) {
+	t.Parallel()
+	m := newMover(t, "alipay")
+	number := m.sell("OLD0001", "")
+	m.told("alipay", psp.Notification{
+		Event: psp.EventPaid, Key: "paid", Number: number, TradeNo: m.simulator.Trades()[0].TradeNo, Money: fen(5000),
+	})
+	(&purchase{harness: m.harness}).resolveCase("unknown_order")
+	require.Equal(t, false, m.bring("order1", number, "").field(t, "deliverable"))
+	require.Equal(t, "order_held", m.openCases())
+}
+
+func TestAdviceOnAnUnknownAmountNamesItsTransfer(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, twoctwopHosted)
+	p.start()
+	p.actAndReport("pay_less")
+	p.recordRepayment("transfer-1", 900)
+	require.Regexp(t, `has \D*9\.00 back already`, p.expectActions("amount_mismatch investigate"))
+}
+
 func TestImportedPaymentWithTheShopsOwnMetadataIsPaid(t *testing.T) {
 	t.Parallel()
 	forEachMover(t, func(t *testing.T, m mover) {
