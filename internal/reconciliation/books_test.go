@@ -110,7 +110,8 @@ func addsUp(s *shop) {
 	}
 	require.Equal(s.T, ledger, there)
 	rows, err := s.Conn.Query(s.T.Context(), `
-SELECT provider || currency, sum(CASE kind WHEN 'charge' THEN amount ELSE -amount END)::bigint FROM payments.movements GROUP BY 1`)
+SELECT provider || currency, sum(CASE kind WHEN 'charge' THEN amount ELSE -amount END)::bigint
+  FROM payments.movements WHERE kind !~ '^provisional' GROUP BY 1`)
 	require.NoError(s.T, err)
 	known := map[string]int64{}
 	var of string

@@ -82,6 +82,9 @@ func TestCorrectionWinsAndUndoRestores(t *testing.T) {
 		require.Len(t, s.OpenCases(), 3)
 		const history = "SELECT m::text FROM payments.movements AS m UNION ALL SELECT j::text FROM payments.journal AS j ORDER BY 1"
 		before, recorded := stateOf(s), s.Query(history)
+		withLine := len(recorded)
+		recorded = slices.DeleteFunc(recorded, func(row string) bool { return strings.Contains(row, "provisional") })
+		require.Len(t, recorded, withLine-1, "the unknown payment has a movement while its line is in force")
 
 		overlay := s.Import(corrected, noDay)
 		require.Zero(t, first.Changed)
