@@ -14,6 +14,7 @@ DECLARE
     v_failed  payments.movements;
     v_own     payments.payment_account;
     v_account payments.payment_account;
+    v_named   text;
     v_later   text[];
     v_state   jsonb;
 BEGIN
@@ -52,6 +53,10 @@ BEGIN
                 AND (m.created_at > v_failed.created_at OR v_failed.origin = 'external')
                 AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_case.detail ->> 'refund_id'
                 AND v_order.refused_at IS NULL) IS TRUE;
+        IF v_charge.named_id IS NOT NULL THEN
+            SELECT m.status INTO v_named
+              FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_charge.named_id;
+        END IF;
         v_state := v_state || jsonb_build_object(
             'follows', CASE WHEN v_account.hold IS NULL THEN 'debt' ELSE 'hold' END, 'owed', v_account.owed,
             'at_stake', v_account.at_stake, 'refundable', v_account.refundable, 'can_deliver', v_account.can_deliver,
@@ -74,10 +79,7 @@ BEGIN
                 WHEN v_account.running > 0 THEN 'underway'
                 -- The provider could refund the wrong payment, or a legacy charge may have a refund that we lack.
                 WHEN v_account.owed = 0 OR v_account.owed > v_account.refundable
-                    OR v_charge.number IS NULL AND NOT EXISTS (
-                        SELECT 1 FROM payments.movements AS m
-                         WHERE m.merchant = p_merchant AND m.movement_id = v_charge.named_id
-                           AND m.status <> 'succeeded')
+                    OR v_charge.number IS NULL AND (v_named <> 'succeeded') IS NOT TRUE
                     OR v_charge.unmarked OR v_charge.origin = 'legacy' OR starts_with(v_charge.account, '(copy of ')
                     THEN 'at_provider'
                 ELSE 'refundable' END);
