@@ -115,7 +115,7 @@ func TestCasesResolve(t *testing.T) {
 	require.Contains(t, text, "resolved case 1, and wrote off ¥10.50\n")
 	require.Equal(t, "1", open())
 	journalled := `SELECT pg_catalog.string_agg(order_id || ' ' || detail::text, ', ') FROM payments.journal WHERE event = 'operator_resolve_case'`
-	entry := `nobodys {"kind": "unknown_order", "actor": "ann", "reason": "refunded at Alipay, ticket 4711", `+
+	entry := `nobodys {"kind": "unknown_order", "actor": "ann", "reason": "refunded at Alipay, ticket 4711", ` +
 		`"case_id": 1, "written_off": 1050}`
 	require.Equal(t, entry, one(t, conn, journalled))
 	text, code = command(t, "", "cases", "list", "--state", "resolved", "--database-url", db.URL)
