@@ -10,6 +10,7 @@ SET enable_seqscan = off
 AS $function$
 DECLARE
     v_payment payments.movements;
+    v_account payments.payment_account;
 BEGIN
     FOR v_payment IN
         SELECT m.* FROM payments.movements AS m
@@ -18,7 +19,9 @@ BEGIN
            AND (m.kind = 'charge' AND m.held IS NOT NULL
                 AND (NOT p_if_paid OR m.held = 'earlier_payment' OR request.direct)) IS TRUE
     LOOP
-        IF (payments.describe_payment(p_order => p_order, p_charge => v_payment)).needs_case THEN
+        v_account := payments.describe_payment(p_order => p_order, p_charge => v_payment);
+        -- An open dispute has not returned the money yet, because the merchant may win it.
+        IF v_account.needs_case OR v_account.has_case AND v_account.contested > 0 THEN
             RETURN true;
         END IF;
     END LOOP;
