@@ -30,8 +30,8 @@ BEGIN
             ('second_payment', '{second}'),
             -- A payment's amount differs from its order's, so the payment is held. Or a bank transfer is short.
             ('amount_mismatch', '{holds_charge, may_owe}'),
-            -- A payment names an order that does not exist here.
-            ('unknown_order', '{}'),
+            -- A payment names an order that does not exist here. If that order comes later, it lacks this account.
+            ('unknown_order', '{may_owe}'),
             -- A payment names a known order, but none of its charges.
             ('unknown_charge', '{}'),
             -- The provider's payment time is earlier than the charge's creation. The payment probably belongs to
