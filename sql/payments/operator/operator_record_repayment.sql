@@ -87,7 +87,7 @@ BEGIN
         -- A late repeat of the original call must not undo its reversal.
         WHEN v_reversed.has_amount AND p_reversals IS DISTINCT FROM v_reversed.times THEN 'reference_used'
         WHEN p_charge_id IS NULL AND cardinality(v_debts) > 1 THEN 'charge_needed'
-        WHEN p_amount > v_charge.amount THEN 'exceeds_payment'
+        WHEN p_amount > v_charge.amount AND v_charge.amount_unknown IS NOT TRUE THEN 'exceeds_payment'
         ELSE 'recorded' END;
     IF v_outcome <> 'recorded' OR p_dry_run THEN
         PERFORM pg_logical_emit_message(true, 'payonce', '') WHERE current_setting('synchronous_standby_names') <> ''; -- see guard.claim

@@ -15,6 +15,12 @@ func TestRegressionSeedsOfBookings(t *testing.T) {
 	requirePassing(t, newBookingsHistory, 157100019, 157100065)
 }
 
+// In the first two histories, a held payment is disputed, and the merchant wins. In the third, an order is paid and
+// refunded after another program has taken a payment for it. In the last, staff write off more than the invoice.
+func TestRegressionSeedsOfHeldPayments(t *testing.T) {
+	requirePassing(t, newBookingsHistory, 157200021, 157200341, 157200035, 157200193)
+}
+
 func TestBrokenRulesOfBookingsAreFound(t *testing.T) {
 	l := newLab(t)
 	check := func(relevant func(setup) bool, m mutation) { l.requireFoundIn(t, newBookingsHistory, m, relevant) }
