@@ -71,8 +71,9 @@ func normalizeToken(token jsontext.Token) (_ jsontext.Token, isExact bool) {
 			return jsontext.Float(number), true
 		}
 		return token, false
+	default:
+		return token, true
 	}
-	return token, true
 }
 
 func readNumber(number string) (value float64, isExact bool) {
