@@ -116,7 +116,7 @@ func TestRefundEvents(t *testing.T) {
 		"later":     {"refund.updated", refundJSON("r1", "succeeded"), psp.EventRefundPartial},
 		"failed":    {"refund.failed", refundJSON("r1", "failed"), psp.EventRefundFailed},
 		"cancelled": {"refund.updated", refundJSON("r1", "canceled"), psp.EventRefundFailed},
-		"under way": {"refund.created", refundJSON("r1", "pending"), psp.EventRefundPending},
+		"under way": {"refund.created", refundJSON("r1", "pending"), psp.EventRefundReopened},
 		"sent back": {"refund.updated", refundJSON("r1", "requires_action"), psp.EventRefundReopened},
 		// An endpoint with an API version before 2024-10-28 gets charge.refund.updated instead of the refund.* events.
 		"failed, an older endpoint": {"charge.refund.updated", refundJSON("r1", "failed"), psp.EventRefundFailed},
@@ -148,7 +148,7 @@ func TestOldEndpointReportsEachRefund(t *testing.T) {
 		Event: psp.EventRefundPartial, Key: "webhook:stripe:re_2:succeeded", Number: first, Mark: ours, TradeNo: "pi_1",
 		RefundID: "re_2", RefundTradeNo: "re_2", Refunded: usd(300), Code: "charge.refunded",
 	}, {
-		Event: psp.EventRefundPending, Key: "webhook:stripe:re_1:pending", Number: first, Mark: ours, TradeNo: "pi_1",
+		Event: psp.EventRefundReopened, Key: "webhook:stripe:re_1:pending", Number: first, Mark: ours, TradeNo: "pi_1",
 		RefundID: "r3", RefundTradeNo: "re_1", Refunded: usd(300), Code: "charge.refunded",
 	}}, n.More)
 	require.Empty(t, deliver("2022-11-15", "{}").Number)
@@ -190,7 +190,7 @@ func TestRefundMadeInTheDashboard(t *testing.T) {
 	made := failed
 	made.Event, made.Code = psp.EventRefundPartial, "refund.created"
 	pending := made
-	pending.Event = psp.EventRefundPending
+	pending.Event = psp.EventRefundReopened
 	unmarked := failed
 	unmarked.Number, unmarked.Mark, unmarked.Money = "", psp.Mark{}, money.Money{}
 	for name, test := range map[string]struct {

@@ -124,7 +124,7 @@ func TestObjectsAreListedWithoutPermissionToReadEvents(t *testing.T) {
 	})
 	found, err := listEvents(t, s.provider)
 	require.NoError(t, err)
-	require.Equal(t, []string{"paid order-1", "refund_pending order-1", "refund_failed order-1"}, found)
+	require.Equal(t, []string{"paid order-1", "refund_reopened order-1", "refund_failed order-1"}, found)
 	require.Equal(t, ours, s.provider.Query(t.Context(), psp.Trade{TradeNo: "pi_1"}).Mark)
 }
 
@@ -136,7 +136,7 @@ func TestListReportsAPendingRefund(t *testing.T) {
 	require.Equal(t, psp.Pending, provider.Refund(t.Context(), refundOf("r1", 300)).Verdict)
 	found, err := listEvents(t, provider)
 	require.NoError(t, err)
-	require.Equal(t, []string{"paid order-1", "refund_pending order-1"}, found)
+	require.Equal(t, []string{"paid order-1", "refund_reopened order-1"}, found)
 }
 
 func TestRefundWithANewStatusHidesNoOther(t *testing.T) {
@@ -151,5 +151,5 @@ func TestRefundWithANewStatusHidesNoOther(t *testing.T) {
 	for _, n := range found {
 		events[n.RefundID] = n.Event
 	}
-	require.Equal(t, map[string]psp.Event{"r0": psp.EventRefundPartial, "r1": psp.EventRefundPending}, events)
+	require.Equal(t, map[string]psp.Event{"r0": psp.EventRefundPartial, "r1": psp.EventRefundReopened}, events)
 }
