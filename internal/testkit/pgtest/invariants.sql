@@ -44,9 +44,9 @@ DECLARE
     v_state payments.order_state;
 BEGIN
     ASSERT NOT EXISTS (
-        SELECT FROM payments.movements AS m
-          LEFT JOIN payments.movements AS p ON (p.merchant, p.movement_id) = (m.merchant, m.of_id)
-          LEFT JOIN payments.orders AS o ON (o.merchant, o.order_id) = (m.merchant, m.order_id)
+        SELECT 1 FROM payments.movements AS m
+          LEFT JOIN payments.movements AS p ON p.merchant = m.merchant AND p.movement_id = m.of_id
+          LEFT JOIN payments.orders AS o ON o.merchant = m.merchant AND o.order_id = m.order_id
          WHERE o.order_id IS NULL AND coalesce(m.held, p.held) IS NULL), 'only a held payment may lack its order';
     FOR v_order IN SELECT * FROM payments.orders AS o WHERE o.uneventful AND o.status = 'paid' LOOP
         v_state := payments.derive_order_state(v_order);
