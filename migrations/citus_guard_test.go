@@ -41,6 +41,7 @@ func TestGuardScriptUpgradesOnCitus(t *testing.T) {
 	released, err := exec.CommandContext(t.Context(), "git", "show", commit+":clients/guard.sql").Output()
 	require.NoError(t, err)
 	pgtest.RunScript(t, conn, string(released)+"SET citus.shard_count = 4; SELECT guard.distribute();")
+	pgtest.RunScript(t, conn, "SELECT guard.grant_access('shop')") // payonce_app had members before the install.
 	pgtest.RunScript(t, conn, "SELECT guard.once('s', 'old');"+script.String()+script.String())
 	require.Equal(t, []string{"3"}, listTexts(t, conn, "SELECT count(*)::text FROM pg_dist_partition GROUP BY colocationid"))
 	require.Equal(t, []string{"0", "0"}, listTexts(t, conn, `SELECT result FROM run_command_on_workers($$
