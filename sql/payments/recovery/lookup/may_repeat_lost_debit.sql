@@ -23,7 +23,7 @@ BEGIN
         AND c.merchant IN (p_request.merchant, p_request.account) AND c.resolved_at IS NULL AND c.detail ->> 'provider' = p_request.provider;
     RETURN FOUND AND EXISTS (
         SELECT 1 FROM payments.movements AS m
-         WHERE m.merchant = p_request.merchant AND m.order_id = p_request.order_id 
+         WHERE m.merchant = p_request.merchant AND m.order_id = p_request.order_id
            AND (m.provider = p_request.provider AND m.origin <> 'external') IS TRUE);
 END;
 $function$;
