@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/payonce/payonce/internal/casetext"
 	"github.com/payonce/payonce/internal/guard"
 	"github.com/payonce/payonce/internal/httpserver"
 	"github.com/payonce/payonce/internal/payments"
@@ -146,6 +147,9 @@ func storedCharge(charge payments.Movement) (guard.Response, error) {
 		p := problem{Problem: declined.Problem(), AdviceCode: charge.Advice}
 		if charge.NeedsBuyer {
 			p.Problem = buyerRequired.Problem()
+		} else if casetext.MeansHeld(charge.FailureCode) {
+			p.Detail = "The provider reports a payment that does not match the request. That money did move, " +
+				"and pays no order. Do not tell the buyer that nothing was paid: read the order's payment_status."
 		}
 		p.OrderID, p.ChargeID, p.ProviderCode = charge.OrderID, charge.ID, charge.FailureCode
 		status, contentType, payload = p.Status, httpserver.ProblemType, p

@@ -102,6 +102,9 @@ var disputeReasons = map[string]i18n.Text{
 // Replaced is the failure code of a charge that payonce closed because the buyer chose another payment method.
 const Replaced = "replaced"
 
+// MeansHeld reports whether a charge's failure code says that a held payment has used its reference.
+func MeansHeld(code string) bool { return code == "amount_mismatch" || code == "earlier_payment" }
+
 // ownCodes are the failure codes that payonce sets itself.
 var ownCodes = psp.Descriptor{
 	Declines: map[psp.DeclineReason][]string{

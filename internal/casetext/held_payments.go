@@ -30,6 +30,13 @@ var (
 			"{provider}确认款项已全部退回后，本事项会自动关闭。" +
 			"仅在保留款项、款项已经退回，或该款项不应由您退回时，才请核销。",
 	}
+	answerHeldDispute = i18n.Text{
+		"This payment has paid no order. Respond in {portal}[ by {respond_by}]: accept the dispute, unless you have " +
+			"delivered or repaid the buyer anyway. Do not refund: the money is gone already. " +
+			"This case closes by itself once the bank has decided.",
+		"该笔付款未支付任何订单。请[在{respond_by}前]登录{portal}处理：除非您已经发货或已向买家退款，否则请接受拒付。" +
+			"款项已被划回，请勿再退款。银行裁定后，本事项会自动关闭。",
+	}
 	refundHeld = i18n.Text{
 		"Refund {debt} of the payment[, transaction {trade_no},] with this case's button in the console, or repay it " +
 			"in another way and record that. Either closes this case. Write it off only if you keep the money.",

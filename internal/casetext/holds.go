@@ -73,6 +73,8 @@ var (
 // adviseFromAccount returns the steps for a debt or hold whose account rules out the usual advice of its kind.
 func (s *State) adviseFromAccount(action Action) (todo i18n.Text, found bool) {
 	switch {
+	case s != nil && s.IsHeld && action == ContestOrAccept:
+		return answerHeldDispute, true
 	case s == nil || s.Follows == "" || !action.mayRepay() && action != Investigate:
 		return todo, false
 	case s.Follows == Debt && s.Replaced > 0 && s.Disputed == 0 && s.Owed > s.Refundable:

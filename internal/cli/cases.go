@@ -152,7 +152,7 @@ func (b *manualAction) resolveCase(cmd *cobra.Command, desk *operator.Desk, c op
 		return printRejection(cmd, caseResult{ID: c.ID, Outcome: outcome}, why)
 	}
 	message := fmt.Sprintf("resolved case %d", c.ID)
-	if _, hasAmount := c.Detail["amount"]; state.IsHeld && !hasAmount {
+	if _, hasAmount := c.Detail["amount"]; state.IsHeld && state.AtStake > 0 && !hasAmount {
 		message += ", and wrote off whatever has not gone back"
 	} else if state.AtStake > 0 {
 		message += ", and wrote off " + amount(state.AtStake, c.Currency)

@@ -191,10 +191,7 @@ func paymentList(
 				} else if p.Held != "" {
 					because = "Held (" + p.Held + "); it pays no order."
 				}
-				paid := amount(p.Amount, p.Currency)
-				if p.AmountUnknown {
-					paid = "unknown"
-				}
+				paid := amountOrUnknown(p.Amount, p.Currency, p.AmountUnknown)
 				if l.isForPerson {
 					p.Status = p.ShownAs
 				}

@@ -145,6 +145,13 @@ func printOrder(out io.Writer, v i18n.Locale, order operator.Order) error {
 	return terminal.PrintTable(out, p, "TIME ("+v.Zone.String()+")\tWHAT HAPPENED", rows)
 }
 
+func amountOrUnknown(minor int64, currency string, isUnknown bool) string {
+	if isUnknown {
+		return "unknown"
+	}
+	return amount(minor, currency)
+}
+
 func printMovements(out io.Writer, p terminal.Painter, movements []operator.Movement) error {
 	if len(movements) == 0 {
 		return nil
@@ -165,9 +172,12 @@ func printMovements(out io.Writer, p terminal.Painter, movements []operator.Move
 		if m.Origin == operator.OriginManual {
 			m.Provider = "none (manual)"
 		}
+		if m.Held != "" {
+			m.Status += ", held"
+		}
 		rows = append(rows, []string{
-			kind, m.ID(), m.Status, amount(m.Amount, m.Currency), orDash(m.Provider), derefOrDash(m.TradeNo),
-			derefOrDash(m.FailureCode), due, m.IdempotencyKey,
+			kind, m.ID(), m.Status, amountOrUnknown(m.Amount, m.Currency, m.AmountUnknown), orDash(m.Provider),
+			derefOrDash(m.TradeNo), derefOrDash(m.FailureCode), due, m.IdempotencyKey,
 		})
 	}
 	if _, err := fmt.Fprintln(out); err != nil {

@@ -22,6 +22,11 @@ var (
 	heldIsPartlyBack = i18n.Text{" {back} of that payment has gone back to the buyer.", "该笔付款已有{back}退还给买家。"}
 )
 
+// isAboutEarlierMoney reports whether a case is open about a payment that came before its order existed.
+func isAboutEarlierMoney(c operator.Case) bool {
+	return c.ResolvedAt == nil && c.State != nil && c.State.IsHeld
+}
+
 // addHeldPayments adds the order's held payments to its summary. They replace that of a failed or unknown attempt,
 // which would say that nothing was paid.
 func (t describer) addHeldPayments(summary Line) Line {

@@ -162,7 +162,7 @@ func (t describer) variantOf(name string, event operator.Event, i int, asked boo
 	switch {
 	case event.Detail["failure_code"] == casetext.Replaced:
 		return name + "/replaced"
-	case event.Detail["failure_code"] == "amount_mismatch", event.Detail["failure_code"] == "earlier_payment":
+	case casetext.MeansHeld(fmt.Sprint(event.Detail["failure_code"])):
 		return name + "/held"
 	case i > 0 && t.order.Story[i-1].Event == "notified" && t.order.Story[i-1].Subject == event.Subject:
 		return name + "/told"

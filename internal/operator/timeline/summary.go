@@ -206,6 +206,9 @@ func (t describer) unpaid() (Line, i18n.Text) {
 		}
 		return Line{last.UpdatedAt, t.Format(isFailed, facts), Bad}, doRetry
 	}
+	if slices.ContainsFunc(t.order.Cases, isAboutEarlierMoney) {
+		return Line{t.order.UpdatedAt, t.Format(isNotPaid, nil), Bad}, doPay
+	}
 	return Line{t.order.UpdatedAt, t.Format(isUntried, facts), Waiting}, doPay
 }
 

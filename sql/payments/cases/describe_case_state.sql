@@ -33,7 +33,7 @@ BEGIN
         'disputed', coalesce(v_account.lost + v_account.contested, 0), 'lost', coalesce(v_account.lost, 0),
         'underway', (v_account.underway + v_account.stranded > 0) IS TRUE, 'submitted', v_charge.submitted IS TRUE,
         'written_off', coalesce(v_account.written_off, 0), 'replaced', coalesce(v_account.replaced, 0),
-        'version', payments.derive_order_version(p_order => v_order));
+        'held', v_account.held IS NOT NULL, 'version', payments.derive_order_version(p_order => v_order));
 
     IF v_account.case_id = p_case_id THEN
         -- Only Go knows which failures are final, so it gets the latest code and revises the action.
@@ -65,7 +65,7 @@ BEGIN
             'charge_id', v_account.charge_id, 'failure_code', v_failed.failure_code,
             'failure_message', v_failed.failure_message,
             'later', coalesce(cardinality(v_later) * v_failed.amount, 0), 'later_refunds', v_later,
-            'held', v_account.held IS NOT NULL, 'unknown_remainder',
+            'unknown_remainder',
             v_account.hold IN ('refunded_at_provider', 'unconfirmed', 'unknown_amount', 'amount_mismatch') IS TRUE,
             'earlier', (SELECT jsonb_agg(jsonb_build_object('kind', c.kind, 'resolved_by', c.resolved_by,
                                                             'reason', c.reason) ORDER BY c.resolved_at, c.case_id)

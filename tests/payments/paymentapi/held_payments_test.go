@@ -89,7 +89,8 @@ func TestDisputeOfAShortPaymentIsBooked(t *testing.T) {
 			require.Equal(t, []any{700.0}, p.column("disputes", "amount"))
 			require.NotNil(t, p.column("disputes", "respond_by")[0])
 			p.expectAccount("under_review", nil, "amount_mismatch", "dispute")
-			p.expectActions("amount_mismatch await_dispute", "dispute contest_or_accept")
+			advice := p.expectActions("amount_mismatch await_dispute", "dispute contest_or_accept")
+			require.Contains(t, advice, "This payment has paid no order")
 			p.actAndReport(result)
 			check(p)
 			p.expectUnpaid()
@@ -160,6 +161,31 @@ func TestOrderWithAShortPaymentIsPaidOnANewPage(t *testing.T) {
 	p.expectAccount("paid", []int64{700}, "amount_mismatch")
 	p.expectLedger("charge 700", "charge 1000")
 	require.Equal(t, []any{1000.0}, p.column("orders", "amount", "status=paid"))
+}
+
+func TestNobodyIsToldThatAHeldDebitPaidNothing(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, wechatQR)
+	_, err := p.simulator.Pay(pspsim.Payment{
+		Provider: "wechat", OutTradeNo: "order1", Amount: 1000, Currency: "CNY", At: time.Now().Add(-time.Hour),
+	})
+	require.NoError(t, err)
+	p.expect(p.tap("k1"), http.StatusGatewayTimeout)
+	p.cancel()
+	p.advance(time.Minute)
+	refused := p.expect(p.tap("k1"), http.StatusPaymentRequired, "provider_code", "earlier_payment")
+	require.Contains(t, refused.field(t, "detail"), "That money did move")
+}
+
+func TestOrderThatComesAfterItsPaymentIsNotCalledUntried(t *testing.T) {
+	t.Parallel()
+	p := newPurchase(t, alipayQR)
+	p.told("alipay", psp.Notification{
+		Event: psp.EventPaid, Key: "paid", Number: "order1", TradeNo: "T1", Money: fen(1000),
+	})
+	p.createOrder(time.Hour)
+	p.expectStatus("under_review")
+	require.Equal(t, "The order does not count as paid.", timeline.Summarize(i18n.Locale{}, p.readOrder()).Text)
 }
 
 func TestOrderWithAHeldPaymentCanBeCancelled(t *testing.T) {
