@@ -18,6 +18,9 @@ import (
 // maxReason bounds a metadata value, in characters (docs.stripe.com/api/metadata).
 const maxReason = 500
 
+// codeReplayedRejection replaces a code that was true of the payment only when Stripe first sent it.
+const codeReplayedRejection = "payonce_replayed_rejection"
+
 // Refund implements psp.Provider. Stripe distinguishes a retry from a second refund only by the
 // idempotency key, so a refund reference is always sent with the same key.
 func (p *Provider) Refund(ctx context.Context, request psp.RefundRequest) psp.RefundResult {
@@ -55,6 +58,9 @@ func (p *Provider) resolveRefundError(
 	}
 	if failure.Code == codeIdempotency {
 		failure.Verdict = psp.Transient // only the idempotency key was rejected, not the refund
+	} else if failure.Ended {
+		// Stripe has replayed this rejection, and the refund that caused it may have failed since.
+		failure.Code = codeReplayedRejection
 	}
 	return failure
 }
