@@ -266,6 +266,8 @@ func TestRefundOfTheOrdersAmountDoesNotEndAnOverpaymentsCase(t *testing.T) {
 	p.expectAccount("under_review", nil, "amount_mismatch")
 	p.resolveCase("amount_mismatch")
 	p.expectAccount("unpaid", nil)
+	p.recordRepayment("transfer-1", 1100)
+	p.expectAccount("under_review", nil, "amount_mismatch")
 }
 
 func TestImportTakesOverAHeldPayment(t *testing.T) {
