@@ -187,7 +187,11 @@ func (w *world) checkExcess(t *trade, shown operator.Account) {
 		return
 	}
 	w.count("excess checked")
-	if !(ledger.Order{Cases: w.listCasesOf(t.order)}).HasOpenCase("refunded_twice", "unknown_refund") {
+	kinds := []string{"refunded_twice", "unknown_refund"}
+	if t.isAmountUnknown { // Only staff can see the excess. The hold's case tells them what has gone back.
+		kinds = append(kinds, "amount_mismatch")
+	}
+	if !(ledger.Order{Cases: w.listCasesOf(t.order)}).HasOpenCase(kinds...) {
 		w.violatef("account/excess_unreported", "the buyer has %d of %s, and %d was promised", received, t.name, most)
 	}
 }

@@ -15,6 +15,17 @@ func TestRegressionSeedsOfBookings(t *testing.T) {
 	requirePassing(t, newBookingsHistory, 157100019, 157100065)
 }
 
+// A refund is stuck behind a portal refund without a reference. An extra payment is refunded while its transfer's
+// record is lost. An unknown amount is repaid twice.
+func TestRegressionSeedsThatNeedStaff(t *testing.T) {
+	requirePassing(t, newAnyHistory, 157400312, 157400654, 157400875)
+}
+
+// Stripe replays charge_already_refunded after the refund that caused it has failed.
+func TestRegressionSeedsOfReplayedRejections(t *testing.T) {
+	requirePassing(t, newAnyHistory, 157400997)
+}
+
 // In the first two histories, a held payment is disputed, and the merchant wins. In the third, an order is paid and
 // refunded after another program has taken a payment for it. In the last, staff write off more than the invoice.
 func TestRegressionSeedsOfHeldPayments(t *testing.T) {

@@ -196,7 +196,7 @@ func (w *world) checkFulfilled(o *order) {
 	isUntouched, kept := !o.staffRefunded, int64(0)
 	for _, t := range o.payments() {
 		// Staff can return too much by themselves, in the dashboard or by a transfer. checkExcess requires a case then.
-		if t.sumReceived() > t.Paid && !t.staffRefunded && !t.repaidBlindly {
+		if t.sumReceived() > t.Paid && !t.staffRefunded && !t.repaidBlindly && !w.isExcessOfLostTransfer(t) {
 			w.violatef("fulfilment/returned_twice/"+t.Provider, "%s has %d refunded and %d transferred",
 				t.name, t.Refunded, t.transferred)
 		}

@@ -273,6 +273,7 @@ func (w *world) checkFinalState(in *installation) {
 		}
 	}
 	w.checkAdoptions(in)
+	w.resolveUnnamedRefunds(in)
 	w.checkCases(in)
 	w.resolveBlockingCases(in)
 	if imports {

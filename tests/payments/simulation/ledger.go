@@ -76,6 +76,8 @@ type trade struct {
 	// isUnrequested means that another program asked for the payment. isAmountUnknown means that the provider does not
 	// say what the buyer has paid.
 	isUnrequested, isAmountUnknown bool
+	// hadLostTransfer means that the database has lost the record of a transfer for the payment.
+	hadLostTransfer bool
 	// isDisowned means that staff have closed the case of a payment that nothing proves to be their buyer's.
 	isDisowned bool
 	// isListed means that the shop has imported the statement with the payment.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
 // transferKinds are the actions that withTransfers enables.
@@ -119,6 +120,16 @@ func (w *world) listLostTransfers(t *trade) []*bankTransfer {
 	})
 }
 
+// isExcessOfLostTransfer reports whether an extra payment was refunded while the record of a transfer for it was lost,
+// and a case says so.
+func (w *world) isExcessOfLostTransfer(t *trade) bool {
+	return t.hadLostTransfer && t.Refunded <= t.Paid && t != t.order.view.payment &&
+		slices.ContainsFunc(w.listCasesOf(t.order), func(c ledger.Case) bool {
+			return c.IsOpen("refunded_twice") && c.Detail.TradeNo == t.TradeNo &&
+				c.Detail.Excess == t.sumReceived()-t.Paid
+		})
+}
+
 // recordLostTransfers re-enters the bank transfers for payment t whose records the database has lost. The runbook and
 // a case's advice tell an operator to do the same. A nil t means all payments.
 func (w *world) recordLostTransfers(t *trade) {
@@ -126,6 +137,7 @@ func (w *world) recordLostTransfers(t *trade) {
 		if w.countWindows(made.trade.order.shop.installation) == 0 {
 			w.violatef("loss_undetected/transfer", "the record of %s is lost, and nothing tells staff to repeat it", made.Reference)
 		}
+		made.trade.hadLostTransfer = true
 		result := w.recordTransfer(made)
 		w.logf("staff record %s again: %s", made.Reference, result.Outcome)
 		w.noteEarlyTransfer(made.trade)
