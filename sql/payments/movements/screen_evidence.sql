@@ -11,6 +11,7 @@ LANGUAGE plpgsql
 VOLATILE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
+SET enable_seqscan = off
 AS $function$
 DECLARE
     v_report   payments.evidence := p_evidence;
@@ -34,6 +35,15 @@ BEGIN
           WHERE v_outcome = 'matched' AND p_evidence.source = 'query';
     ELSIF p_attempt.kind = 'charge' AND p_evidence.result IN ('succeeded', 'returned') THEN
         v_held := payments.hold_payment(p_request => p_attempt, p_evidence => v_report, p_outcome => v_outcome);
+    ELSIF p_attempt.kind = 'charge' AND p_attempt.status IN ('processing', 'in_doubt')
+        AND p_evidence.result IN ('not_applied', 'declined', 'closed')
+    THEN
+        -- Once a payment is held under this request's reference, no report proves that nothing was paid.
+        SELECT * INTO v_held
+          FROM payments.movements AS m
+         WHERE m.merchant = p_attempt.merchant AND m.order_id = p_attempt.order_id
+           AND (m.kind = 'charge' AND m.named_id = p_attempt.movement_id AND m.held IS NOT NULL) IS TRUE
+         LIMIT 1;
     END IF;
     IF v_outcome = 'matched' AND v_held.movement_id IS NULL THEN
         IF p_attempt.kind = 'charge' AND p_attempt.status <> 'succeeded' AND p_evidence.result = 'succeeded'
@@ -60,7 +70,7 @@ BEGIN
                                        p_charge_id => p_attempt.movement_id, p_event_key => p_attempt.movement_id, p_detail => v_detail);
         END IF;
     ELSIF v_outcome NOT IN ('matched', 'amount_mismatch', 'earlier_payment')
-        OR p_evidence.result NOT IN ('succeeded', 'returned')
+        OR p_evidence.result NOT IN ('succeeded', 'returned') AND v_held.movement_id IS NULL
     THEN
         NULL; -- The report proves nothing about this attempt.
     ELSIF p_attempt.kind = 'refund' THEN

@@ -21,6 +21,11 @@ func TestRegressionSeedsThatNeedStaff(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157400312, 157400654, 157400875)
 }
 
+// A stale "not found" follows the report of a debit of another amount.
+func TestRegressionSeedsOfHeldDebits(t *testing.T) {
+	requirePassing(t, newAnyHistory, 157500133)
+}
+
 // Stripe replays charge_already_refunded after the refund that caused it has failed.
 func TestRegressionSeedsOfReplayedRejections(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157400997)
