@@ -70,7 +70,7 @@ func installRelease(ctx context.Context, server *benchdb.Server, database string
 		return nil, err
 	}
 	release := &installation{program: filepath.Join(folder, "payonce"), logDir: server.Dir(), db: db}
-	_, err = process.Run(ctx, "", release.program, "migrate", "--database-url", db.URL)
+	_, err = process.Run(ctx, "", release.program, "migrate", "--role", "payonce_app", "--database-url", db.URL)
 	return release, err
 }
 

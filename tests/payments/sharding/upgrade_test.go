@@ -23,8 +23,11 @@ func TestClusterOfTheLastReleaseIsUpgraded(t *testing.T) {
 	for _, s := range p.shops {
 		s.buy(old, "before")
 	}
-	// A case withholds each order.
-	const openCase = `SELECT payments.open_case(merchant, 'oversold', order_id, paid_charge_id, '', '{}')
+	// A case withholds each order, and another is the only record of a payment.
+	const openCase = `SELECT payments.open_case(merchant, 'oversold', order_id, paid_charge_id, '', '{}'),
+		payments.settle_payments(merchant, order_id),
+		payments.open_case(merchant, 'unknown_order', 'stray', NULL, merchant, jsonb_build_object(
+			'provider', 'alipay', 'trade_no', merchant, 'number', 'stray', 'amount', 700, 'currency', 'CNY'))
 		FROM (SELECT * FROM payments.orders OFFSET 0) AS o`
 	p.query(0, openCase)
 
@@ -32,6 +35,7 @@ func TestClusterOfTheLastReleaseIsUpgraded(t *testing.T) {
 	p.program = current
 	p.run("migrate")
 	require.Equal(t, "t,t", p.query(0, "SELECT withheld FROM payments.orders"))
+	require.Equal(t, "700,700", p.query(0, "SELECT amount FROM payments.movements WHERE held = 'unknown_order'"))
 	upgraded := p.serve(0)
 	for _, s := range p.shops {
 		s.buy(upgraded, "after")
