@@ -1,5 +1,6 @@
 -- Adds to the sums of an order's own payment what its buyer's other payments have lost beyond their amounts. For
 -- example, an extra payment of 10.00 is refunded, and a dispute then takes 4.00 more. The buyer has that 4.00 too.
+-- Nothing is known to be beyond an unknown amount.
 CREATE OR REPLACE FUNCTION payments.add_overflow(p_sums payments.payment_sums, p_charge payments.movements)
 RETURNS payments.payment_sums
 LANGUAGE plpgsql
@@ -18,7 +19,8 @@ BEGIN
         SELECT * FROM payments.movements AS m
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id
            AND (m.kind = 'charge' AND m.status = 'succeeded' AND m.movement_id <> p_charge.movement_id
-                AND m.currency = p_charge.currency AND (m.held IS NULL OR NOT m.unmarked)) IS TRUE
+                AND m.currency = p_charge.currency AND (m.held IS NULL OR NOT m.unmarked)
+                AND m.amount_unknown IS NOT TRUE) IS TRUE
     LOOP
         v_other := payments.sum_returns(p_charge => v_charge);
         v_beyond := v_other.refunded + v_other.lost - v_other.exchange - v_other.paid;

@@ -87,7 +87,7 @@ func (w *world) findPromise(t *trade) (least, most int64) {
 func (w *world) sumReturned(t *trade) int64 {
 	returned := t.sumGone() + t.Disputed
 	for _, extra := range t.order.payments() {
-		isComparable := extra != t && extra.isProven() && extra.currency() == t.currency()
+		isComparable := extra != t && extra.isProven() && extra.currency() == t.currency() && !extra.isAmountUnknown
 		if beyond := extra.transferred - extra.Kept(); isComparable && beyond > 0 && w.isPaying(t) {
 			returned += beyond
 		}

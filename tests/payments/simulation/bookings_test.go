@@ -26,6 +26,11 @@ func TestRegressionSeedsOfHeldDebits(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157500133)
 }
 
+// Staff repay all of an unknown amount, which is more than the invoice, and the order's own payment is refused.
+func TestRegressionSeedsOfUnknownAmounts(t *testing.T) {
+	requirePassing(t, newAnyHistory, 157600353)
+}
+
 // Stripe replays charge_already_refunded after the refund that caused it has failed.
 func TestRegressionSeedsOfReplayedRejections(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157400997)
