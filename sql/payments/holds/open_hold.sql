@@ -34,7 +34,8 @@ BEGIN
     UPDATE payments.returns AS r
        SET case_id = v_case_id, payment_key = p_payment.provider || '/' || p_payment.account || '/' || v_key
      WHERE r.merchant = p_payment.merchant AND r.order_id = p_payment.order_id AND r.charge_id = p_payment.movement_id;
-    IF p_payment.amount_unknown AND p_evidence.source = 'webhook' THEN
+    -- Earlier webhooks about the refunds and disputes of an unknown payment were dropped, so a query must find those.
+    IF (p_payment.amount_unknown OR p_payment.named_id IS NULL) AND p_evidence.source = 'webhook' THEN
         PERFORM payments.request_status_query(p_attempt => p_payment);
     END IF;
 END;

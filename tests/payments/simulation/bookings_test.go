@@ -31,6 +31,11 @@ func TestRegressionSeedsOfUnknownAmounts(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157600353)
 }
 
+// The webhooks about a refund come before that of another program's payment.
+func TestRegressionSeedsOfOvertakenPayments(t *testing.T) {
+	requirePassing(t, newAnyHistory, 157700487)
+}
+
 // Stripe replays charge_already_refunded after the refund that caused it has failed.
 func TestRegressionSeedsOfReplayedRejections(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157400997)
