@@ -95,6 +95,9 @@ func (r *Recovery) lookUpReference(ctx context.Context, line referenceLookup) (b
 		Number: charge.Number, TradeNo: charge.TradeNo, RefundID: line.RefundNumber, Refunded: found.Paid,
 		ReturnedAt: found.RefundedAt,
 	}
+	if charge.Held != "" { // Its query has stored a refunded total, which includes every earlier refund.
+		refund.ReportedAt = found.RefundedAt
+	}
 	if found.TradeNo != charge.TradeNo {
 		refund.RefundTradeNo = found.TradeNo
 	}

@@ -34,10 +34,10 @@ BEGIN
      WHERE r.merchant = p_charge.merchant AND r.order_id = p_charge.order_id AND r.charge_id = p_charge.movement_id;
     -- A payment gets its row when it is credited, and owes nothing before that.
     v_owes_all := FOUND AND CASE WHEN v_is_own THEN v_is_refused ELSE NOT v_is_unproven END;
-    -- No refund proves that all of an unknown amount has gone back, so something is left unless a write-off stands.
+    -- Nothing proves that all of an unknown amount has gone back, so something is left unless a write-off stands.
     IF p_charge.amount_unknown THEN
-        v_sums.paid := greatest(v_sums.paid, v_sums.refunded + v_sums.underway + v_sums.waiting
-                                             + (v_stored.written_off = v_stored.replaced)::int);
+        v_sums.paid := greatest(v_sums.paid, v_sums.refunded + v_sums.underway + v_sums.waiting + v_sums.lost
+                                             + v_sums.contested + (v_stored.written_off = v_stored.replaced)::int);
     END IF;
     v_stored.hold := CASE
         WHEN p_charge.kind = 'provisional_charge' THEN 'provisional'

@@ -55,7 +55,7 @@ BEGIN
                                 THEN greatest(v_stored.paused_until, coalesce(v_stored.due_at, clock_timestamp())) END;
         UPDATE payments.returns AS r
            SET owed = v_account.owed, excess = v_account.excess, case_id = v_stored.case_id, due_at = v_stored.due_at,
-               released = r.released AND v_account.remainder + v_account.contested > 0
+               released = r.released AND v_account.remainder + v_account.contested + v_account.unrecorded > 0
                    AND (v_account.returned > v_account.refunded OR v_account.promised >= v_account.paid)
          WHERE r.merchant = p_merchant AND r.order_id = p_order_id AND r.charge_id = v_account.charge_id;
     END LOOP;
