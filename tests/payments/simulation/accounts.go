@@ -45,6 +45,8 @@ func (w *world) promise(t *trade, amount int64) {
 	known := t.least
 	if !w.isAnnounced(t.order) {
 		known = max(known-t.unannounced, 0)
+		unsure := min(t.replaced, t.unannounced, amount) // That much then replaces no write-off.
+		t.replaced, t.mayBeReplaced = t.replaced-unsure, t.mayBeReplaced+unsure
 	}
 	t.least = min(max(t.least, known+amount), t.Paid)
 	t.most = min(max(t.most, t.sumGone()+t.Stranded)+amount, t.Paid)

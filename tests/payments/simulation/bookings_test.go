@@ -36,6 +36,18 @@ func TestRegressionSeedsOfOvertakenPayments(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157700487)
 }
 
+// In turn: an unknown amount is closed during its dispute, an undone statement ends a release, a portal refund's line
+// takes a later refund, and a total counts beside its refunds.
+func TestRegressionSeedsOfLostAndDoubledMoney(t *testing.T) {
+	requirePassing(t, newAnyHistory, 157900266, 157900957, 158000515, 158000618)
+}
+
+// A held debit's 402 is replayed after its refund has bounced. In the others, payonce hears of a portal refund only
+// after the debt has changed.
+func TestRegressionSeedsOfLateNews(t *testing.T) {
+	requirePassing(t, newAnyHistory, 157900184, 157900250, 158001380)
+}
+
 // Stripe replays charge_already_refunded after the refund that caused it has failed.
 func TestRegressionSeedsOfReplayedRejections(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157400997)

@@ -42,10 +42,11 @@ func (t *trade) isDecided() bool {
 }
 
 // mayEndUnmatched reports whether a direct debit that took other money may be declined: once that money is decided
-// about, or the shop has cancelled the order. The response must then name the cause.
+// about, or the shop has cancelled the order. The response must then name the cause. It is replayed,
+// whatever becomes of a write-off.
 func (i *intent) mayEndUnmatched() bool {
 	return i.last.ProviderCode == "amount_mismatch" && !slices.ContainsFunc(i.movedOn, func(t *trade) bool {
-		return !t.isMismatch() || !t.isDecided() && i.order.cancelledAt.IsZero()
+		return !t.isMismatch() || !t.isDecided() && !t.wasWrittenOff && i.order.cancelledAt.IsZero()
 	})
 }
 
