@@ -22,8 +22,9 @@ func TestRegressionSeedsThatNeedStaff(t *testing.T) {
 }
 
 // A stale "not found" follows the report of a debit of another amount.
+// In the others, a closed order with a held payment is charged again.
 func TestRegressionSeedsOfHeldDebits(t *testing.T) {
-	requirePassing(t, newAnyHistory, 157500133)
+	requirePassing(t, newAnyHistory, 157500133, 158100992, 158101158)
 }
 
 // Staff repay all of an unknown amount, which is more than the invoice, and the order's own payment is refused.
@@ -42,10 +43,10 @@ func TestRegressionSeedsOfLostAndDoubledMoney(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157900266, 157900957, 158000515, 158000618)
 }
 
-// A held debit's 402 is replayed after its refund has bounced. In the others, payonce hears of a portal refund only
-// after the debt has changed.
+// In three, a held debit gets 402 although its refund has bounced. In the others, payonce hears of a portal
+// refund only after the debt has changed.
 func TestRegressionSeedsOfLateNews(t *testing.T) {
-	requirePassing(t, newAnyHistory, 157900184, 157900250, 158001380)
+	requirePassing(t, newAnyHistory, 157900184, 158100088, 158200235, 157900250, 158001380)
 }
 
 // Stripe replays charge_already_refunded after the refund that caused it has failed.

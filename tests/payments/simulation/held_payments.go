@@ -41,12 +41,26 @@ func (t *trade) isDecided() bool {
 	return t.mustBeHeld() && (t.isRefundAsked || t.sumGone()+t.Disputed >= t.Paid)
 }
 
+// noteDecisions runs after each step.
+func (w *world) noteDecisions() {
+	for _, t := range w.trades {
+		t.wasDecided = t.wasDecided || t.mustBeHeld() && t.sumGone()+t.Stranded+t.Disputed >= t.Paid
+	}
+}
+
+// mayNotReadClosed reports whether an order that takes no new charge has a payment that is still held. It must not
+// answer order_closed, which says that nothing was paid.
+func (w *world) mayNotReadClosed(o *order) bool {
+	return slices.ContainsFunc(w.listCasesOf(o), func(c ledger.Case) bool { return c.IsOpen("amount_mismatch") }) &&
+		w.get(o.shop, "orders", o.id).Status == "closed"
+}
+
 // mayEndUnmatched reports whether a direct debit that took other money may be declined: once that money is decided
 // about, or the shop has cancelled the order. The response must then name the cause. It is replayed,
-// whatever becomes of a write-off.
+// whatever becomes of that write-off or refund.
 func (i *intent) mayEndUnmatched() bool {
 	return i.last.ProviderCode == "amount_mismatch" && !slices.ContainsFunc(i.movedOn, func(t *trade) bool {
-		return !t.isMismatch() || !t.isDecided() && !t.wasWrittenOff && i.order.cancelledAt.IsZero()
+		return !t.isMismatch() || !t.isDecided() && !t.wasDecided && i.order.cancelledAt.IsZero()
 	})
 }
 

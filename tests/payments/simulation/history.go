@@ -156,6 +156,7 @@ func (l *lab) run(h history) result {
 		w.count("action", h.chosen[n].kind)
 		lines := len(w.timeline)
 		do(newRandom("action", h.seed, n, step.action))
+		w.noteDecisions()
 		w.flushWebhooks()
 		if len(w.timeline) > lines && h.chosen[n].kind != "wait" {
 			w.deliverOutboxes()

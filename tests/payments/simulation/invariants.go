@@ -75,7 +75,7 @@ func (w *world) checkResponse(i *intent) {
 		}
 	}
 	if i.last.Problem == "charge_in_progress" && !i.order.mayBlock && !w.mayMeetBankDebit(i) && !w.wouldDebitAgain(i) &&
-		!w.mustWait(i) && !w.awaitsStaff(i.order) {
+		!w.mustWait(i) && !w.awaitsStaff(i.order) && !w.mayNotReadClosed(i.order) {
 		w.violateOrderf(i.order, "needless_block/"+i.provider(), "%s is blocked, although nothing can debit its buyer", i.order)
 	}
 	// A refusal closes a confirmed order if lost commits have made it unpaid. Its payment is then an extra one.

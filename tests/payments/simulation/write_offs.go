@@ -16,7 +16,6 @@ type writeOffs struct {
 	// replaced is the part of writtenOff whose money has gone back since. Up to mayBeReplaced more has, if payonce could
 	// not know all that had gone back at the time.
 	replaced, mayBeReplaced int64
-	wasWrittenOff           bool
 }
 
 // sumWrittenOff returns the most that still counts as returned only because it was written off.
@@ -55,7 +54,6 @@ func (o *writeOffs) undo(caseID int64) {
 // noteWriteOff stores the decision behind closing a case. Money that payonce hears of only later may replace it.
 func (w *world) noteWriteOff(t *trade, caseID, amount int64) {
 	w.notef("that writes off %d of %s", amount, t.name)
-	t.wasWrittenOff = true
 	if t.isAmountUnknown { // The case shows the invoice's amount, and staff give up whatever was paid.
 		amount += max(t.Paid-price, 0)
 	}
