@@ -17,7 +17,11 @@ SET search_path = pg_catalog, pg_temp
 SET enable_seqscan = off
 AS $function$
 DECLARE
-    v_taken    record;
+    -- These three are the sums of the provisional refunds that p_refund stands for.
+    v_listed          bigint;
+    v_listed_promised bigint;
+    v_listed_replaced bigint;
+
     v_charge   payments.movements;
     v_account  payments.payment_account;
     v_standing bigint;
@@ -26,7 +30,8 @@ DECLARE
     v_replaced bigint := 0::bigint;
 BEGIN
     PERFORM payments.open_account(p_merchant => p_refund.merchant, p_charge_id => p_refund.of_id);
-    v_taken := payments.replace_provisional_refunds(p_refund => p_refund);
+    SELECT t.amount, t.promised, t.replaced INTO v_listed, v_listed_promised, v_listed_replaced
+      FROM payments.replace_provisional_refunds(p_refund => p_refund) AS t;
     v_account := payments.get_account(p_merchant => p_refund.merchant, p_charge_id => p_refund.of_id);
     SELECT * INTO STRICT v_charge
       FROM payments.movements AS m WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.of_id;
@@ -36,15 +41,15 @@ BEGIN
         ELSE v_account.underway + v_account.stranded END;
     IF p_adds = 0 THEN
         v_replaced := greatest(0, least(
-            v_standing, p_refund.amount - v_taken.amount, v_sent - (v_account.promised - v_standing)));
+            v_standing, p_refund.amount - v_listed, v_sent - (v_account.promised - v_standing)));
     END IF;
     v_raised := least(v_account.paid - v_account.promised,
                       CASE WHEN p_refund.kind = 'provisional_refund' THEN p_refund.amount::bigint END,
-                      greatest(p_adds - v_taken.promised, v_sent - v_account.promised, 0));
+                      greatest(p_adds - v_listed_promised, v_sent - v_account.promised, 0));
 
     UPDATE payments.movements AS m
-       SET promised = coalesce(m.promised, 0) + v_taken.promised + v_raised,
-           replaced = nullif(coalesce(m.replaced, 0) + v_taken.replaced + v_replaced, 0)
+       SET promised = coalesce(m.promised, 0) + v_listed_promised + v_raised,
+           replaced = nullif(coalesce(m.replaced, 0) + v_listed_replaced + v_replaced, 0)
      WHERE m.merchant = p_refund.merchant AND m.movement_id = p_refund.movement_id;
     -- The promise now covers any excess over the old one. Its case stays open, for a person to close.
     UPDATE payments.returns AS r

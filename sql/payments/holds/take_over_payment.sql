@@ -19,14 +19,15 @@ DECLARE
     v_now      timestamptz := clock_timestamp();
     v_stays    boolean := (p_held.merchant, p_held.order_id) = (p_charge.merchant, p_charge.order_id);
     v_row      payments.movements;
+    v_order    payments.orders;
     v_case     payments.cases;
     v_hold     text;
     v_promised bigint := 0::bigint;
 BEGIN
     DELETE FROM payments.movements AS m WHERE m.merchant = p_held.merchant AND m.movement_id = p_held.movement_id;
-    FOREACH v_row IN ARRAY ARRAY(
-        SELECT m FROM payments.movements AS m
-         WHERE m.merchant = p_held.merchant AND m.order_id = p_held.order_id AND m.of_id = p_held.movement_id)
+    FOR v_row IN
+        SELECT * FROM payments.movements AS m
+         WHERE m.merchant = p_held.merchant AND m.order_id = p_held.order_id AND m.of_id = p_held.movement_id
     LOOP
         DELETE FROM payments.movements AS m WHERE m.merchant = v_row.merchant AND m.movement_id = v_row.movement_id;
         v_row.merchant := p_charge.merchant;
@@ -46,10 +47,10 @@ BEGIN
          INTO v_hold;
     v_hold := CASE WHEN p_held.amount_unknown AND p_charge.held IS NULL THEN 'amount_mismatch' ELSE v_hold END;
     IF v_hold IS NOT NULL OR v_promised > 0 THEN
+        v_order := payments.find_order(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id);
         INSERT INTO payments.returns (order_id, merchant, charge_id, provider, ordered_at, promised, hold)
-        SELECT o.order_id, o.merchant, p_charge.movement_id, p_charge.provider, coalesce(o.created_at, v_now),
-               least(v_promised, p_held.amount), v_hold
-          FROM payments.find_order(p_merchant => p_charge.merchant, p_order_id => p_charge.order_id) AS o;
+        VALUES (p_charge.order_id, p_charge.merchant, p_charge.movement_id, p_charge.provider,
+                coalesce(v_order.created_at, v_now), least(v_promised, p_held.amount), v_hold);
     END IF;
 
     FOR v_case IN

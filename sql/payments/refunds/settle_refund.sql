@@ -21,6 +21,7 @@ DECLARE
         payments.find_order(p_merchant => p_refund.merchant, p_order_id => p_refund.order_id);
     v_stored   payments.returns;
     v_others   record;
+    v_current  text;
     -- Only a client whose first request is still running is sure to see this result in an HTTP response. Any other
     -- has been told that the refund is accepted or in doubt, and may have stopped retrying.
     v_unseen   boolean := p_unattended IS TRUE OR p_before <> 'processing' OR p_refund.request_state = 'in_flight'
@@ -41,10 +42,11 @@ BEGIN
                AS r (id, has_arrived)
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id AND m.of_id = p_refund.of_id
        AND (m.kind = 'refund') IS TRUE;
+    v_current := v_others.current_id;
     UPDATE payments.movements AS m
        SET superseded = NOT m.superseded
      WHERE m.merchant = p_refund.merchant AND m.order_id = p_refund.order_id
-       AND coalesce(m.retry_of, m.movement_id) = v_id AND m.superseded = (m.movement_id = v_others.current_id);
+       AND coalesce(m.retry_of, m.movement_id) = v_id AND m.superseded = (m.movement_id = v_current);
 
     SELECT * INTO v_stored
       FROM payments.returns AS r

@@ -19,7 +19,6 @@ DECLARE
     v_lines   payments.statement_lines[];
     v_wanted  jsonb;
     v_kept    jsonb;
-    v_stored  payments.movements[];
     v_row     payments.movements;
     v_changed payments.movements[] := ARRAY[]::payments.movements[];
 BEGIN
@@ -35,11 +34,11 @@ BEGIN
            ) AS s (line, kind, at, id, facts, total)
      WHERE s.kind <> 'payment' OR (s.line).amount > 0 AND s.total > 0; -- A later line may reverse a payment.
 
-    v_stored := ARRAY(
-        SELECT m FROM payments.movements AS m
+    FOR v_row IN
+        SELECT * FROM payments.movements AS m
          WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = ANY (c_kinds)
-           AND (m.provider = p_provider AND m.account = p_account) IS TRUE);
-    FOREACH v_row IN ARRAY v_stored LOOP
+           AND (m.provider = p_provider AND m.account = p_account) IS TRUE
+    LOOP
         CONTINUE WHEN v_wanted -> v_row.movement_id = jsonb_build_array(
             v_row.amount, CASE WHEN starts_with(v_row.kind, 'provisional_refund') THEN v_row.named_id END);
         CONTINUE WHEN NOT EXISTS (
