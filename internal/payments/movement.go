@@ -155,7 +155,7 @@ func (m Movement) Trade() psp.Trade {
 }
 
 func (m Movement) refund(reason string) psp.RefundRequest {
-	request := psp.RefundRequest{RefundID: m.Number, Money: m.Money, Reason: reason}
+	request := psp.RefundRequest{RefundID: m.Number, Money: m.Money, Reason: reason, IsAutomatic: m.origin == automatic}
 	if m.origin != legacy { // A legacy row may hold the provider's ID of an earlier try.
 		request.TradeNo = m.TradeNo
 	}

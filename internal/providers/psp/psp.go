@@ -114,6 +114,8 @@ type RefundRequest struct {
 	TradeNo string
 	Money   money.Money
 	Reason  string
+	// IsAutomatic means that payonce refunds an extra payment by itself, so that no client awaits the result.
+	IsAutomatic bool
 }
 
 // Event is the kind of a provider webhook.

@@ -133,6 +133,9 @@ func (p *Provider) QueryRefund(ctx context.Context, request psp.RefundRequest) p
 	}
 	for _, made := range reported.RefundList.Records {
 		if made.UserDefined1 == "" && couldBe(made, request) {
+			if request.IsAutomatic && request.Money == request.Trade.Money {
+				return classifyRecord(result, made, request) // All of the payment goes back, whoever asked for that.
+			}
 			result.Unnamed = true
 			result.Err = errors.New("2c2p: there is a refund of this amount, but without a number that says whose it is")
 			return result

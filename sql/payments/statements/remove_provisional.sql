@@ -50,7 +50,13 @@ BEGIN
         v_paid := v_paid - v_later.promised;
     END LOOP;
 
-    -- What has gone back stays promised. A reported refund may have relied on the promise that was just retracted.
+    -- What has gone back stays promised, if a later refund may have relied on the promise that was just retracted.
+    PERFORM 1 FROM payments.movements AS m
+      WHERE m.merchant = v_row.merchant AND m.order_id = v_row.order_id AND m.of_id = v_row.of_id
+        AND (m.kind IN ('refund', 'provisional_refund') AND m.updated_at > v_row.updated_at) IS TRUE;
+    IF NOT FOUND THEN
+        RETURN;
+    END IF;
     v_account := payments.get_account(p_merchant => v_row.merchant, p_charge_id => v_row.of_id);
     SELECT r.promised INTO v_before
       FROM payments.returns AS r

@@ -37,7 +37,7 @@ BEGIN
         -- payonce's own refund cannot be one that the provider made before payonce asked for it. The margin is for a
         -- report that is read in a neighboring time zone.
         CONTINUE WHEN v_refund.origin IN ('client', 'automatic') AND NOT v_is_total AND v_refund.undated IS NOT TRUE
-            AND v_refund.created_at > p_line.at + interval '3 hours';
+            AND v_refund.amount < p_charge.amount AND v_refund.created_at > p_line.at + interval '3 hours';
         -- A positive line is a reversal, which follows its refund's line.
         CONTINUE WHEN p_line.amount > 0 AND NOT EXISTS (
             SELECT 1 FROM payments.statement_lines AS l

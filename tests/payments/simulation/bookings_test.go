@@ -49,6 +49,12 @@ func TestRegressionSeedsOfLateNews(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157900184, 158100088, 158200235, 157900250, 158001380)
 }
 
+// In two, staff refund an extra payment in 2C2P's portal before its automatic refund is sent. In the last, a statement
+// is undone while the buyer has more than was promised.
+func TestRegressionSeedsOfPortalsAndStatements(t *testing.T) {
+	requirePassing(t, newAnyHistory, 158100413, 158401002, 158300148)
+}
+
 // Stripe replays charge_already_refunded after the refund that caused it has failed.
 func TestRegressionSeedsOfReplayedRejections(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157400997)
