@@ -54,7 +54,7 @@ BEGIN
                 AND coalesce(m.retry_of, m.movement_id) IS DISTINCT FROM v_case.detail ->> 'refund_id'
                 AND v_order.refused_at IS NULL) IS TRUE;
         IF v_charge.named_id IS NOT NULL THEN
-            SELECT m.status INTO v_named
+            SELECT m.status::text INTO v_named
               FROM payments.movements AS m WHERE m.merchant = p_merchant AND m.movement_id = v_charge.named_id;
         END IF;
         v_state := v_state || jsonb_build_object(
