@@ -41,6 +41,11 @@ func (r *running) fillShop() {
 	_, err := r.conn.Exec(r.t.Context(), `
 		SELECT payments.open_case('shop', 'disputed', order_id, NULL, 'line', jsonb_build_object('provider', provider, 'amount', -amount, 'trade_no', trade_no))
 		  FROM payments.movements WHERE order_id = 'tea-1008';
+		INSERT INTO payments.movements (merchant, order_id, of_id, movement_id, kind, status, origin, idempotency_key,
+		                                fence, provider, amount, currency, created_at, updated_at)
+		SELECT merchant, order_id, movement_id, 'st_1_line', 'provisional_dispute', 'pending', 'external', '',
+		       0, provider, amount, currency, now(), now()
+		  FROM payments.movements WHERE order_id = 'tea-1008';
 		SELECT payments.open_case('shop', 'unexpected_fee', 'tea-1000', NULL, i::text, '{"provider": "stripe", "amount": 1990, "fee": "1.18", "agreed_fee": "0.88"}')
 		  FROM generate_series(1, 14) AS i`)
 	require.NoError(r.t, err)
