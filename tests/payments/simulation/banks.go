@@ -79,9 +79,9 @@ func (w *world) refundInDashboard(t *trade, amount int64) bool {
 		t.decisions = before
 		return false
 	}
-	// An undelivered refund may arrive before payonce hears of this one, which then pays no debt.
-	if t.Provider == wechat {
-		t.most = min(t.most+min(amount, t.Stranded), t.Paid)
+	// An unfinished refund may arrive before payonce hears of this one, which then pays no debt.
+	if t.Provider == wechat || t.Provider == twoctwop {
+		t.most = min(t.most+min(amount, t.Stranded+t.sumPending()), t.Paid)
 	}
 	t.staffRefunded, t.unannounced = true, t.unannounced+amount
 	w.runAs(cause{staff: true}, func() { w.noteAction("finance", t, "dashboard refund") })

@@ -46,13 +46,18 @@ func TestRegressionSeedsOfLostAndDoubledMoney(t *testing.T) {
 // In three, a held debit gets 402 although its refund has bounced. In the others, payonce hears of a portal
 // refund only after the debt has changed.
 func TestRegressionSeedsOfLateNews(t *testing.T) {
-	requirePassing(t, newAnyHistory, 157900184, 158100088, 158200235, 157900250, 158001380)
+	requirePassing(t, newAnyHistory, 157900184, 158100088, 158200235, 157900250, 158001380, 158601404)
 }
 
 // In two, staff refund an extra payment in 2C2P's portal before its automatic refund is sent. In the last, a statement
 // is undone while the buyer has more than was promised.
 func TestRegressionSeedsOfPortalsAndStatements(t *testing.T) {
 	requirePassing(t, newAnyHistory, 158100413, 158401002, 158300148)
+}
+
+// Staff undo a write-off while the buyer confirms a new debit.
+func TestRegressionSeedsOfUndoneWriteOffs(t *testing.T) {
+	requirePassing(t, newAnyHistory, 158500547)
 }
 
 // Stripe replays charge_already_refunded after the refund that caused it has failed.

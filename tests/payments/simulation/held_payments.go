@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/payonce/payonce/internal/clock"
 	"github.com/payonce/payonce/internal/testkit/ledger"
 )
 
@@ -44,7 +45,9 @@ func (t *trade) isDecided() bool {
 // noteDecisions runs after each step.
 func (w *world) noteDecisions() {
 	for _, t := range w.trades {
-		t.wasDecided = t.wasDecided || t.mustBeHeld() && t.sumGone()+t.Stranded+t.Disputed >= t.Paid
+		if t.mustBeHeld() && t.sumGone()+t.Stranded+t.Disputed >= t.Paid {
+			t.lastDecided = clock.Now()
+		}
 	}
 }
 
@@ -60,7 +63,7 @@ func (w *world) mayNotReadClosed(o *order) bool {
 // whatever becomes of that write-off or refund.
 func (i *intent) mayEndUnmatched() bool {
 	return i.last.ProviderCode == "amount_mismatch" && !slices.ContainsFunc(i.movedOn, func(t *trade) bool {
-		return !t.isMismatch() || !t.isDecided() && !t.wasDecided && i.order.cancelledAt.IsZero()
+		return !t.isMismatch() || !t.isDecided() && t.lastDecided.IsZero() && i.order.cancelledAt.IsZero()
 	})
 }
 

@@ -20,7 +20,8 @@ func (w *world) checkDebit(t *trade) {
 		w.violateOrderf(t.order, "double_debit/bank_debit", "%s was debited while its bank debit was in progress", t.order)
 	}
 	for _, other := range t.order.payments() {
-		isKept := other.Kept() > 0 && !other.isDecided()
+		// Staff may undo a write-off after it has let this debit begin.
+		isKept := other.Kept() > 0 && !other.isDecided() && other.lastDecided.Before(t.debit.intent.sentAt)
 		if other != t && other.debit != nil && isKept && !other.overdue && !t.overdue {
 			kind := "payment_code"
 			if t.Provider == stripe && other.Provider == stripe {

@@ -78,8 +78,8 @@ type trade struct {
 	isUnrequested, isAmountUnknown bool
 	// hadLostTransfer means that the database has lost the record of a transfer for the payment.
 	hadLostTransfer bool
-	// wasDecided means that isDecided has been true, or would have been without a refund that has bounced.
-	wasDecided bool
+	// lastDecided is the latest step's end at which a held payment was written off or refunded, even if that bounced.
+	lastDecided time.Time
 	// isDisowned means that staff have closed the case of a payment that nothing proves to be their buyer's.
 	isDisowned bool
 	// isListed means that the shop has imported the statement with the payment.
