@@ -183,7 +183,7 @@ func (w *world) checkExcess(t *trade, shown operator.Account) {
 	if shown.Hold != "" { // A write-off under a hold may stand for a refund that is in the ledger.
 		received -= sum(t.unrecorded)
 	}
-	if received <= most+t.sumReplacedTransfers() || !w.isInformed(t, shown) {
+	if received <= max(most, t.reviewed)+t.sumReplacedTransfers() || !w.isInformed(t, shown) {
 		return
 	}
 	w.count("excess checked")

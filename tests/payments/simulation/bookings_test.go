@@ -55,9 +55,10 @@ func TestRegressionSeedsOfPortalsAndStatements(t *testing.T) {
 	requirePassing(t, newAnyHistory, 158100413, 158401002, 158300148)
 }
 
-// Staff undo a write-off while the buyer confirms a new debit.
+// Staff undo a write-off while the buyer confirms a new debit, by delivering after a reversed transfer, and by
+// reopening the case of a payment of unknown amount.
 func TestRegressionSeedsOfUndoneWriteOffs(t *testing.T) {
-	requirePassing(t, newAnyHistory, 158500547)
+	requirePassing(t, newAnyHistory, 158500547, 158800520, 158800677)
 }
 
 // Stripe replays charge_already_refunded after the refund that caused it has failed.

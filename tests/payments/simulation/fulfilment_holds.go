@@ -166,7 +166,8 @@ func (w *world) deliverByHand(t *trade) {
 			t.undo(latest)
 		}
 		if t.isShown = false; isInformed {
-			t.least, t.most = min(t.least, t.sumGone()+t.Stranded), min(t.most, t.sumGone()+t.Stranded)
+			gone := t.sumGone() + t.Stranded
+			t.least, t.most = min(t.least, gone-t.mayBeReplaced), min(t.most, gone)
 		} else {
 			t.least = 0
 		}

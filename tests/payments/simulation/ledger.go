@@ -80,6 +80,8 @@ type trade struct {
 	hadLostTransfer bool
 	// lastDecided is the latest step's end at which a held payment was written off or refunded, even if that bounced.
 	lastDecided time.Time
+	// reviewed is what had gone back of a payment of unknown amount when staff last closed its case, which showed that.
+	reviewed int64
 	// isDisowned means that staff have closed the case of a payment that nothing proves to be their buyer's.
 	isDisowned bool
 	// isListed means that the shop has imported the statement with the payment.

@@ -56,6 +56,7 @@ func (w *world) noteWriteOff(t *trade, caseID, amount int64) {
 	w.notef("that writes off %d of %s", amount, t.name)
 	if t.isAmountUnknown { // The case shows the invoice's amount, and staff give up whatever was paid.
 		amount += max(t.Paid-price, 0)
+		t.reviewed = t.sumRefunded() + t.transferred
 	}
 	t.writtenOff[caseID], t.isDisowned = amount, t.isUnrequested
 	if shown := w.readAccount(t); !w.isInformed(t, shown) || shown.Underway > 0 || shown.Hold != "" {
