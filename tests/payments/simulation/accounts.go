@@ -90,7 +90,8 @@ func (w *world) sumReturned(t *trade) int64 {
 	returned := t.sumGone() + t.Disputed
 	for _, extra := range t.order.payments() {
 		isComparable := extra != t && extra.isProven() && extra.currency() == t.currency() && !extra.isAmountUnknown
-		if beyond := extra.transferred - extra.Kept(); isComparable && beyond > 0 && w.isPaying(t) {
+		beyond := extra.transferred - extra.Kept() - extra.Stranded
+		if isComparable && beyond > 0 && w.isPaying(t) {
 			returned += beyond
 		}
 	}

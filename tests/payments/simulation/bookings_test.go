@@ -61,6 +61,11 @@ func TestRegressionSeedsOfUndoneWriteOffs(t *testing.T) {
 	requirePassing(t, newAnyHistory, 158500547, 158800520, 158800677)
 }
 
+// A transfer pays part of a held payment whose refund has bounced, so it leaves the debt of the order's own payment.
+func TestRegressionSeedsOfBouncedRefunds(t *testing.T) {
+	requirePassing(t, newAnyHistory, 158701082)
+}
+
 // Stripe replays charge_already_refunded after the refund that caused it has failed.
 func TestRegressionSeedsOfReplayedRejections(t *testing.T) {
 	requirePassing(t, newAnyHistory, 157400997)
