@@ -30,7 +30,8 @@ const missingIndexes = `SELECT s.statement
            ('movements_closing', 'movements
              (provider COLLATE "POSIX", account COLLATE "POSIX", greatest(due_at, close_at))
              WHERE num_nulls(due_at) = 0 AND close_at IS NOT NULL'),
-           ('order_items_reserved', $$order_items (sku COLLATE "POSIX") WHERE stock COLLATE "POSIX" = 'reserved'$$),
+           ('order_items_reserved', $$order_items
+             (sku COLLATE "POSIX", ordered_at NULLS FIRST) WHERE stock COLLATE "POSIX" = 'reserved'$$),
            ('cases_kind', 'cases (kind COLLATE "POSIX", resolved_at)'),
            ('cases_opened', 'cases (opened_at) WHERE isfinite(opened_at)'),
            ('cases_listed', 'cases (num_nulls(resolved_at), merchant COLLATE "POSIX", opened_at, case_id)'),

@@ -100,8 +100,7 @@ type Reservation struct {
 	CreatedAt time.Time `json:"created_at"`
 }
 
-// ListReservations lists orders that hold units of an owner's SKU, oldest first. If there are more than the limit and
-// more than 1,000, it may leave out older ones.
+// ListReservations lists orders that hold units of an owner's SKU, oldest first.
 func (s *Service) ListReservations(ctx context.Context, owner, sku string, limit int) ([]Reservation, error) {
 	var found []Reservation
 	err := s.db.QueryRow(ctx, `SELECT payments.list_reservations(p_sku => $1::text, p_owner => $2::text, p_limit => $3::int)`, sku, owner, limit).Scan(&found)

@@ -1,7 +1,7 @@
 -- Finds the orders that have reserved units of a SKU.
 --
--- The index order_items_reserved has no time, so only the first 1,000 reservations that it yields are sorted, or
--- p_limit if that is more. Its collation keeps the queries of one order's items from using it.
+-- It reads only the start of the index order_items_reserved. The items without ordered_at are the oldest, and they tie,
+-- so all of them are sorted. The index's collation keeps the queries of one order's items from using it.
 --
 -- Do not make p_owner the first parameter: Citus would then run the call on only one worker. Several merchants can
 -- share one stock, and their orders are spread over all workers.
@@ -15,8 +15,6 @@ SET enable_seqscan = off
 SET enable_bitmapscan = off
 SET jit = off
 AS $function$
-DECLARE
-    v_read int := greatest(p_limit, 1000);
 BEGIN
     RETURN (SELECT coalesce(jsonb_agg(to_jsonb(r.*) ORDER BY r.created_at, r.order_id), '[]')
               FROM (SELECT f.*
@@ -28,12 +26,11 @@ BEGIN
                                 ON CASE WHEN o.listed THEN o.merchant ELSE '' END = p_owner
                              WHERE i.sku COLLATE "POSIX" = p_sku AND i.stock COLLATE "POSIX" = 'reserved'
                                AND p_owner IN ('', i.merchant)
-                             LIMIT v_read) AS f
+                             ORDER BY i.ordered_at NULLS FIRST FETCH FIRST (p_limit) ROWS WITH TIES) AS f
                      ORDER BY f.created_at, f.order_id
                      LIMIT p_limit) AS r);
 END;
 $function$;
 
 COMMENT ON FUNCTION payments.list_reservations(text, text, int) IS
-'Returns up to p_limit orders that have reserved a SKU, oldest first, as a JSON array. Of more than 1,000 such orders,
-it may leave out older ones. p_owner is as in list_stock.';
+'Returns up to p_limit orders that have reserved a SKU, oldest first, as a JSON array. p_owner is as in list_stock.';

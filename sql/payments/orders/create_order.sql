@@ -72,7 +72,8 @@ BEGIN
         RETURN v_claim;
     END IF;
     FOR v_item IN SELECT i.sku, sum(i.quantity)::bigint FROM unnest(p_items) AS i GROUP BY i.sku LOOP
-        INSERT INTO payments.order_items (merchant, order_id, sku, quantity) VALUES (p_merchant, p_order_id, v_item.sku, v_item.quantity);
+        INSERT INTO payments.order_items (merchant, order_id, sku, quantity, ordered_at)
+        VALUES (p_merchant, p_order_id, v_item.sku, v_item.quantity, v_now);
     END LOOP;
     IF FOUND AND v_paid IS NOT NULL THEN
         PERFORM payments.sell_items(p_merchant => p_merchant, p_order_id => p_order_id, p_charge_id => v_paid);

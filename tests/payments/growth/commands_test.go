@@ -146,6 +146,30 @@ func TestReservationsCostTheSameInALargerSale(t *testing.T) {
 	requireFlat(t, measureAt(1_000), measureAt(10_000))
 }
 
+// The items of 1,200 orders lack their time, as after an upgrade. The rows are stored with the newest first.
+func TestTheOldestReservationsAreListedInALargeSale(t *testing.T) {
+	t.Parallel()
+	s := openShop(t)
+	s.exec("SELECT payments.set_stock('tea', 1)")
+	s.charge("shop", s.create(), code)
+	s.copyOrders(2500)
+	s.exec(`UPDATE payments.order_items SET ordered_at = NULL WHERE ordered_at < now() - interval '1300 minutes'`)
+	s.exec(`WITH old AS (DELETE FROM payments.order_items RETURNING *)
+		INSERT INTO payments.order_items
+		SELECT old.* FROM old JOIN payments.orders USING (merchant, order_id) ORDER BY created_at DESC`)
+	for _, limit := range []int{3, 1500} {
+		found, err := s.served.Service.ListReservations(t.Context(), "", "tea", limit)
+		require.NoError(t, err)
+		var got []string
+		for _, r := range found {
+			got = append(got, r.OrderID)
+		}
+		want := s.read(fmt.Sprintf(`SELECT string_agg(order_id, ' ' ORDER BY created_at)
+			FROM (SELECT * FROM payments.orders ORDER BY created_at LIMIT %d) AS oldest`, limit))
+		require.Equal(t, want, strings.Join(got, " "))
+	}
+}
+
 // The file needs a case's row, and those of its charge and its order. Each look-up reads an index and a table.
 func TestTheFileOfCasesReadsOnlyWhatItShows(t *testing.T) {
 	t.Parallel()
