@@ -76,6 +76,11 @@ func (w *sale) buy(ctx context.Context, t *trial, b buyer, arrival time.Time) er
 		return w.provider.Act(w.providerName, trade, "scan")
 	}
 	time.Sleep(payAfter)
+	return w.pay(t, orderID, trade, arrival)
+}
+
+// pay pays a charge at the provider, which then sends its webhook.
+func (w *sale) pay(t *trial, orderID, trade string, arrival time.Time) error {
 	w.await(webhook{"order_confirmation", orderID}, t, confirmed, time.Now())
 	t.record(paid, arrival)
 	return w.provider.Act(w.providerName, trade, "pay")

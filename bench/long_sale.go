@@ -24,6 +24,10 @@ const (
 	lifetimeSeconds = 300
 	// patienceSeconds is how long the benchmark waits after the last charge can have ended.
 	patienceSeconds = 120
+	// quietSeconds is how long the server is probed before the sale.
+	quietSeconds = 30
+	// recoverySeconds is how long the rate of background tasks is watched after the sale.
+	recoverySeconds = 180
 )
 
 // In each hundred buyers, these cancel their charge and pay without a webhook.
@@ -41,9 +45,12 @@ type longSale struct {
 // longSales are limited to what the buyers need, and about twice what closing their abandoned charges needs. At Stripe,
 // each payment's webhook causes a call too.
 var longSales = []longSale{
-	{"long-stripe", stripeElement, 0}, {"long-stripe-limited", stripeElement, 2.2},
+	{"long-stripe", stripeElement, 0}, limitedStripeSale,
 	{"long-alipay", alipayCode, 0}, {"long-alipay-limited", alipayCode, 1.5},
 }
+
+// limitedStripeSale is the long sale that `bench quick` runs. The others wait for minutes at any scale.
+var limitedStripeSale = longSale{"long-stripe-limited", stripeElement, 2.2}
 
 func (l longSale) describe() experiment {
 	what := "ten minutes of the sale with " + l.checkout.providerName + ", at half of its capacity"
@@ -94,8 +101,12 @@ type longRun struct {
 	lifetime time.Duration
 	// cancels, losses and expiries are the waits that background work ends.
 	cancels, losses, expiries waits
-	mu                        sync.Mutex
-	lostOrders                []string
+	quiet, busy               probes
+	// tasks is the rate of background tasks while the buyers came. laterTasks is its highest value after that, without
+	// a limit.
+	tasks, laterTasks float64
+	mu                sync.Mutex
+	lostOrders        []string
 }
 
 func (r *longRun) sell(ctx context.Context, s *suite.Suite, rate, callsPerOrder float64) error {
@@ -110,6 +121,33 @@ func (r *longRun) sell(ctx context.Context, s *suite.Suite, rate, callsPerOrder 
 		}
 		r.servers = append(r.servers, second)
 	}
+	if err := r.probe(ctx, &r.quiet, s.Seconds(quietSeconds), s.Seconds(patienceSeconds)); err != nil {
+		return err
+	}
+	for _, f := range r.quiet.listFigures("on a quiet server") {
+		s.Step("%s: %s", f.Name, f)
+	}
+	all, selling := errgroup.WithContext(ctx)
+	all.Go(func() error { return r.probe(selling, &r.busy, s.Seconds(longSeconds), s.Seconds(patienceSeconds)) })
+	all.Go(func() error { return r.admitBuyers(selling, s, rate) })
+	all.Go(func() (err error) {
+		if r.tasks, err = r.measureTasks(selling, s.Seconds(longSeconds)); err != nil {
+			return err
+		}
+		return r.liftLimit(selling, s.Seconds(recoverySeconds))
+	})
+	if err := all.Wait(); err != nil {
+		return err
+	}
+	r.stop()
+	unnoticed, err := queryNumber(ctx, r.db,
+		"SELECT count(*) FROM payments.orders WHERE order_id = ANY ($1) AND paid_charge_id IS NULL", r.lostOrders)
+	r.unnoticed = int(unnoticed)
+	return cmp.Or(err, ctx.Err())
+}
+
+// admitBuyers returns when the buyers have come and their charges have ended.
+func (r *longRun) admitBuyers(ctx context.Context, s *suite.Suite, rate float64) error {
 	buyers, buying := errgroup.WithContext(ctx)
 	start := time.Now()
 	r.trial.first = r.trial.takeSnapshot(s.Postgres.Work())
@@ -128,11 +166,38 @@ func (r *longRun) sell(ctx context.Context, s *suite.Suite, rate, callsPerOrder 
 	for _, w := range []*waits{&r.expiries, &r.cancels, &r.losses} {
 		w.await(ctx, s.Seconds(patienceSeconds))
 	}
-	r.stop()
-	unnoticed, err := queryNumber(ctx, r.db,
-		"SELECT count(*) FROM payments.orders WHERE order_id = ANY ($1) AND status <> 'paid'", r.lostOrders)
-	r.unnoticed = int(unnoticed)
-	return cmp.Or(err, ctx.Err())
+	return nil
+}
+
+// measureTasks returns how many background tasks a second the servers start in the coming period.
+func (r *longRun) measureTasks(ctx context.Context, period time.Duration) (float64, error) {
+	const count = "SELECT coalesce(sum(inquiries), 0) FROM payments.movements"
+	before, err := queryNumber(ctx, r.db, count)
+	if err != nil {
+		return 0, err
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(period):
+	}
+	after, err := queryNumber(ctx, r.db, count)
+	return float64(after-before) / period.Seconds(), err
+}
+
+// liftLimit ends the provider's limit, and watches the rate of background tasks for a period.
+func (r *longRun) liftLimit(ctx context.Context, period time.Duration) error {
+	const samples = 18
+	if err := r.provider.LimitRate(pspsim.Limit{Provider: r.providerName}); err != nil {
+		return err
+	}
+	for range samples {
+		tasks, err := r.measureTasks(ctx, period/samples)
+		if err != nil {
+			return err
+		}
+		r.laterTasks = max(r.laterTasks, tasks)
+	}
+	return nil
 }
 
 // buy is like sale.buy, except that the order expires after minutes. Of a hundred buyers, one cancels a charge, and one
@@ -157,8 +222,10 @@ func (r *longRun) buy(ctx context.Context, number int, arrival time.Time) error 
 	time.Sleep(payAfter)
 	closed, isCancelled := webhook{"order_closed", orderID}, number%100 == cancellingBuyer
 	switch {
+	case number%100 == silentBuyer:
+		return r.payWithoutWebhook(orderID, trade, &r.losses)
 	case !b.leavesCharge:
-		return r.pay(orderID, trade, number%100 == silentBuyer)
+		return r.pay(t, orderID, trade, arrival)
 	case r.checkout != alipayCode:
 	case isCancelled || number/20%2 == 0:
 		if err := r.provider.Act(r.providerName, trade, "scan"); err != nil {
@@ -178,17 +245,12 @@ func (r *longRun) buy(ctx context.Context, number int, arrival time.Time) error 
 	return nil
 }
 
-func (r *longRun) pay(orderID, trade string, losesWebhook bool) error {
-	confirmation := webhook{"order_confirmation", orderID}
-	if !losesWebhook {
-		r.await(confirmation, r.trial, confirmed, time.Now())
-		r.trial.record(paid, time.Now())
-		return r.provider.Act(r.providerName, trade, "pay")
-	}
+// payWithoutWebhook pays a charge, and adds the wait for its confirmation to found.
+func (r *longRun) payWithoutWebhook(orderID, trade string, found *waits) error {
 	r.mu.Lock()
 	r.lostOrders = append(r.lostOrders, orderID)
 	r.mu.Unlock()
-	r.awaited.Store(confirmation, r.losses.begin(time.Now()))
+	r.awaited.Store(webhook{"order_confirmation", orderID}, found.begin(time.Now()))
 	return cmp.Or(r.provider.LoseWebhooks(r.providerName, trade), r.provider.Act(r.providerName, trade, "pay"))
 }
 
@@ -200,7 +262,11 @@ func (r *longRun) listFigures() []report.Figure {
 		{Name: "buyers refused", Value: t.percent(rejected) + t.percent(failed), Unit: "%"},
 		{Name: "arrival to charge response, p50", Value: t.latencies[charged].Millis(50), Unit: "ms"},
 		{Name: "cores used by PostgreSQL and the servers", Value: (work.Database + work.Server).Seconds() / window},
+		{Name: "background tasks during the sale", Value: r.tasks, Unit: "/s"},
+		{Name: "background tasks after it, without a limit, at most", Value: r.laterTasks, Unit: "/s"},
 	}
+	figures = append(figures, r.quiet.listFigures("on a quiet server")...)
+	figures = append(figures, r.busy.listFigures("in the sale")...)
 	figures = append(figures, r.cancels.listFigures("cancel to order_closed")...)
 	figures = append(figures, r.losses.listFigures("payment without a webhook to confirmation")...)
 	return append(figures, r.expiries.listFigures("end of an abandoned charge to its stock's return")...)

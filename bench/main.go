@@ -157,6 +157,9 @@ func (o *runOptions) measure(ctx context.Context, s *suite.Suite) error {
 	known := listAllExperiments()
 	if len(o.only) == 0 {
 		known = experiments()
+		if o.quick {
+			known = append(known, limitedStripeSale.describe())
+		}
 	}
 	for _, name := range o.only {
 		if !slices.ContainsFunc(known, func(e experiment) bool { return e.name == name }) {

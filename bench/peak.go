@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// overload is the rate of buyers in the peak experiment, relative to the capacity.
-	overload      = 1.5
+	// overload is the rate of buyers in the peak experiment, relative to the capacity. It overloads a sale without
+	// stock too.
+	overload      = 2
 	peakSeconds   = 8
 	peakRounds    = 3
 	columnNoItems = "without items"
@@ -27,14 +28,14 @@ func measurePeak(ctx context.Context, s *suite.Suite) (err error) {
 			return err
 		}
 	}
-	columns := []string{columnGuard, columnRelease}
+	columns := []string{columnGuard, columnRelease, columnNoItems}
 	order := slices.Clone(columns)
 	for round := 1; round < peakRounds && !s.Quick; round++ {
 		slices.Reverse(columns) // in case the machine gradually gets faster or slower
 		order = append(order, columns...)
 	}
 	trials := map[string][]*trial{}
-	for _, column := range append(order, columnNoItems) {
+	for _, column := range order {
 		plan := trialPlan{install: installCurrent, checkout: stripeElement, rate: overload * capacity, seconds: peakSeconds}
 		if plan.checkout.omitsItems = column == columnNoItems; column == columnRelease {
 			plan.install = installReleaseWithKey

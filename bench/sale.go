@@ -159,6 +159,21 @@ func (w *sale) await(expected webhook, t *trial, e event, since time.Time) {
 	w.awaited.Store(expected, sync.OnceFunc(func() { t.record(e, since) }))
 }
 
+// countPayments counts the charges in a ledger. No payment of a sale may be refunded twice.
+func countPayments(ledger []pspsim.Entry) (int, error) {
+	refunded := map[string]bool{}
+	for _, entry := range ledger {
+		if entry.Kind != "refund" {
+			continue
+		}
+		if refunded[entry.OutTradeNo] {
+			return 0, fmt.Errorf("the provider refunded %s twice", entry.OutTradeNo)
+		}
+		refunded[entry.OutTradeNo] = true
+	}
+	return len(ledger) - len(refunded), nil
+}
+
 // verify compares the provider's ledger with the orders and the stock.
 func (w *sale) verify(ctx context.Context) error {
 	if n := w.unpaidConfirmations.Load(); n > 0 {
@@ -166,13 +181,17 @@ func (w *sale) verify(ctx context.Context) error {
 	}
 	return w.db.With(ctx, func(conn *pgx.Conn) error {
 		var orders, confirmations, sold int
-		err := conn.QueryRow(ctx, `SELECT (SELECT count(*) FROM payments.orders WHERE status = 'paid'),
+		err := conn.QueryRow(ctx, `SELECT (SELECT count(*) FROM payments.orders WHERE paid_charge_id IS NOT NULL),
        (SELECT count(*) FROM payments.outbox WHERE kind = 'order_confirmation'), $1 - on_hand FROM payments.inventory`, initialStock).
 			Scan(&orders, &confirmations, &sold)
 		if err != nil {
 			return fmt.Errorf("count what was sold: %w", err)
 		}
-		taken := len(w.provider.Ledger()) - w.unnoticed
+		taken, err := countPayments(w.provider.Ledger())
+		if err != nil {
+			return err
+		}
+		taken -= w.unnoticed
 		units := taken
 		if w.omitsItems {
 			units = 0

@@ -47,7 +47,7 @@ func (w *waits) await(ctx context.Context, patience time.Duration) {
 	}
 }
 
-// listFigures counts an open wait with its length so far. The percentile is therefore a lower bound if any is open.
+// listFigures counts an open wait with its length so far. A percentile is therefore a lower bound if any is open.
 func (w *waits) listFigures(name string) []report.Figure {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -60,6 +60,7 @@ func (w *waits) listFigures(name string) []report.Figure {
 	}
 	slices.Sort(all)
 	return []report.Figure{
+		{Name: name + ", p50", Value: all[len(all)/2].Seconds(), Unit: "s"},
 		{Name: name + ", p99", Value: all[len(all)*99/100].Seconds(), Unit: "s"},
 		{Name: name + ", not reached", Value: 100 * float64(len(w.open)) / float64(len(all)), Unit: "%"},
 	}

@@ -15,8 +15,9 @@ func TestAnOpenWaitCountsWithItsLengthSoFar(t *testing.T) {
 	}
 	w.begin(time.Now().Add(-1000 * time.Hour))
 	figures := w.listFigures("close")
-	require.InEpsilon(t, 1000*3600, figures[0].Value, 0.01)
-	require.InDelta(t, 2, figures[1].Value, 0)
+	require.Zero(t, figures[0].Value)
+	require.InEpsilon(t, 1000*3600, figures[1].Value, 0.01)
+	require.InDelta(t, 2, figures[2].Value, 0)
 }
 
 func TestOnePercentOfALongSaleCancelsAndOnePercentLosesItsWebhook(t *testing.T) {
