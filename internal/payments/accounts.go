@@ -42,7 +42,7 @@ func (s *Service) SetMerchants(merchants map[string]Account) {
 	next := &accounts{byName: map[string]Account{"": s.shared}}
 	names := maps.Clone(s.shared.Providers)
 	for merchant, account := range merchants {
-		account.Providers = s.instrument(slices.Collect(maps.Values(account.Providers)))
+		account.Providers = s.instrument(merchant, slices.Collect(maps.Values(account.Providers)))
 		next.byName[merchant] = account
 		maps.Copy(names, account.Providers)
 	}

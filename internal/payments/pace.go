@@ -87,14 +87,17 @@ func (p *pace) step(now time.Time, hasLateWork bool) {
 	p.set(now, next)
 }
 
-// slowDown halves the rate after a rate-limit response.
-func (p *pace) slowDown(now time.Time) {
+// slowDown halves the rate after a rate-limit response, and returns the new one.
+// It returns false, and changes nothing, within halveEvery of the last time.
+func (p *pace) slowDown(now time.Time) (float64, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if now.Sub(p.limitedAt) >= halveEvery {
-		p.limitedAt, p.limitedRate = now, float64(p.limiter.Limit())
-		p.set(now, p.limitedRate/2)
+	if now.Sub(p.limitedAt) < halveEvery {
+		return 0, false
 	}
+	p.limitedAt, p.limitedRate = now, float64(p.limiter.Limit())
+	p.set(now, p.limitedRate/2)
+	return float64(p.limiter.Limit()), true
 }
 
 func (p *pace) set(now time.Time, perSecond float64) {

@@ -122,7 +122,7 @@ func New(pool *pgxpool.Pool, providers []psp.Provider, config Config, log *slog.
 	s.batcher = postgres.NewBatcher(pool, config.BatchSize)
 	s.batcher.Enclose(noteStockChangesSQL, storeStockChangesSQL)
 	measured.WatchBatcher(s.batcher)
-	s.shared = Account{Providers: s.instrument(providers), NumberPrefix: config.NumberPrefix}
+	s.shared = Account{Providers: s.instrument("", providers), NumberPrefix: config.NumberPrefix}
 	s.layout = citus.NewLayout(s.db, log)
 	s.SetMerchants(nil)
 	return s, nil

@@ -24,11 +24,12 @@ type instrumented struct {
 	throttle *throttle
 }
 
-func (s *Service) instrument(adapters []psp.Provider) map[string]psp.Provider {
+func (s *Service) instrument(account string, adapters []psp.Provider) map[string]psp.Provider {
 	byName := make(map[string]psp.Provider, len(adapters))
 	for _, provider := range adapters {
 		s.metrics.AccountRefusals(provider.Name()) // The series starts at zero, so that an alert sees the first refusal.
-		byName[provider.Name()] = instrumented{provider, s.metrics, newThrottle(provider.Policy())}
+		log := s.log.With("provider", provider.Name(), "account", account)
+		byName[provider.Name()] = instrumented{provider, s.metrics, newThrottle(provider.Policy(), log)}
 	}
 	return byName
 }

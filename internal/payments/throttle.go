@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -23,6 +25,7 @@ const defaultQueriesPerSecond = 100
 type throttle struct {
 	background    *pace
 	failedRefunds *rate.Limiter
+	log           *slog.Logger
 
 	mu     sync.Mutex
 	pauses map[string]pause // by operation
@@ -33,10 +36,10 @@ type pause struct {
 	code  string
 }
 
-func newThrottle(policy psp.Policy) *throttle {
+func newThrottle(policy psp.Policy, log *slog.Logger) *throttle {
 	return &throttle{
 		background:    newPace(cmp.Or(policy.QueriesPerSecond, defaultQueriesPerSecond)),
-		failedRefunds: newLimiter(policy.FailedRefundsPerSecond), pauses: map[string]pause{},
+		failedRefunds: newLimiter(policy.FailedRefundsPerSecond), pauses: map[string]pause{}, log: log,
 	}
 }
 
@@ -64,7 +67,10 @@ func (t *throttle) call(operation string, call func() psp.Response) psp.Response
 	result.RetryAfter = min(result.RetryAfter, maxPause)
 	now := clock.Now()
 	if result.IsRateLimited {
-		t.background.slowDown(now)
+		if perSecond, ok := t.background.slowDown(now); ok {
+			t.log.Warn("the provider's rate limit was reached, so background work slows down",
+				"operation", operation, "tasks_per_second", math.Round(perSecond))
+		}
 	}
 	next := pause{now.Add(result.RetryAfter), result.Code}
 	failed := operation == "refund" && result.Verdict != psp.Succeeded && result.Verdict != psp.Pending
@@ -76,6 +82,9 @@ func (t *throttle) call(operation string, call func() psp.Response) psp.Response
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if next.until.After(now) && next.until.After(t.pauses[operation].until) {
+		if !t.pauses[operation].until.After(now) {
+			t.log.Warn("calls to the provider are paused", "operation", operation, "pause", next.until.Sub(now).String())
+		}
 		t.pauses[operation] = next
 	}
 	return result

@@ -3,10 +3,14 @@ package payments
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -38,11 +42,25 @@ func TestListOfRefundsWaitsForRetryAfter(t *testing.T) {
 			w.WriteHeader(http.StatusTooManyRequests)
 		}))
 		t.Cleanup(provider.Close)
-		lister := throttledLister{busyLister(provider.URL), newThrottle(psp.Policy{})}
+		lister := throttledLister{busyLister(provider.URL), newThrottle(psp.Policy{}, slog.New(slog.DiscardHandler))}
 		for range 2 {
 			_, err := lister.ListRefunds(t.Context(), psp.Trade{})
 			require.Error(t, err, "a list that was not read must not look empty")
 		}
 		require.Equal(t, want, calls.Load(), "Retry-After: %q", retryAfter)
 	}
+}
+
+func TestASlowdownAndAPauseAreEachLoggedOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		limited := newThrottle(psp.Policy{QueriesPerSecond: 10}, slog.New(slog.NewTextHandler(&log, nil)))
+		for _, retryAfter := range []time.Duration{0, 0, 2 * time.Hour, time.Minute} {
+			limited.call("close", func() psp.Response { return psp.Response{IsRateLimited: true, RetryAfter: retryAfter} })
+		}
+		require.Equal(t, 2, strings.Count(log.String(), "level=WARN"))
+		require.Contains(t, log.String(), `slows down" operation=query tasks_per_second=5`)
+		require.Contains(t, log.String(), `paused" operation=query pause=1h0m0s`)
+	})
 }
