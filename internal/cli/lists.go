@@ -14,6 +14,7 @@ import (
 	"github.com/payonce/payonce/internal/cli/terminal"
 	"github.com/payonce/payonce/internal/i18n"
 	"github.com/payonce/payonce/internal/operator"
+	"github.com/payonce/payonce/internal/providers"
 )
 
 // listing implements a command such as payonce orders list, and holds the values of its filter flags.
@@ -75,11 +76,15 @@ CSV has all rows unless you give --limit. Connect as the owner of the schemas.`
 	return cmd
 }
 
-// bounds validates --state and --limit, and sets the query's time range from the date flags. It
+// bounds validates the filters and --limit, and sets the query's time range from the date flags. It
 // returns the time zone of --zone.
 func (l *listing[T]) bounds() (*time.Location, error) {
 	if l.query.State != "" && !slices.Contains(l.states, l.query.State) {
 		return nil, fmt.Errorf("--state is %s; it may be %s", terminal.Sanitize(l.query.State), strings.Join(l.states, ", "))
+	}
+	if known := providers.Names(); l.query.Provider != "" && !slices.Contains(known, l.query.Provider) {
+		return nil, fmt.Errorf("--provider is %s; it may be %s",
+			terminal.Sanitize(l.query.Provider), strings.Join(known, ", "))
 	}
 	if typed := l.query.Amounts.Currency; !l.query.Amounts.SetCurrency(typed) {
 		return nil, fmt.Errorf("--currency is %s; write it as USD", terminal.Sanitize(typed))

@@ -39,7 +39,8 @@ func TestFindAndLists(t *testing.T) {
 	require.Equal(t, "ch_1", payment.ID)
 
 	for line, says := range map[string]string{
-		"orders list --state lost": "--state is lost; it may be pending,", "orders list --day yesterday": "write it as 2026-12-20",
+		"orders list --provider Stripe": "--provider is Stripe; it may be ",
+		"orders list --state lost":      "--state is lost; it may be pending,", "orders list --day yesterday": "write it as 2026-12-20",
 		"orders list --zone Mars": "--zone is Mars", "payments list --limit 0": "--limit must be", "orders list --csv --json": "only one of",
 		"refunds list --from 2026-12-02 --to 2026-12-01": "is before",
 	} {
