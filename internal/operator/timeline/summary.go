@@ -2,6 +2,7 @@
 package timeline
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -43,6 +44,10 @@ var (
 	isWaiting   = i18n.Text{"Not paid yet: the buyer still has to pay {amount} with {provider}.", "尚未支付：等待买家通过{provider}支付{amount}。"}
 	isCancelled = i18n.Text{
 		"Not paid. The order was cancelled, and its charge with {provider} is being closed.", "未支付。订单已取消，正在关闭{provider}的扣款。",
+	}
+	isExpired = i18n.Text{
+		"Not paid. The order has expired, and closes when its charge with {provider} has ended.",
+		"未支付。订单已过期，{provider}的扣款结束后即关闭。",
 	}
 	isSubmitted = i18n.Text{
 		"Not paid yet: the buyer has submitted {amount} with {provider}, and the money has yet to arrive.", "尚未到账：买家已通过{provider}提交付款{amount}，正在等待款项。",
@@ -124,6 +129,10 @@ var (
 	doWaitForClose = i18n.Text{
 		"Wait until the order has closed before you make a new one: a payment from before the cancel can still pay it.",
 		"请等订单关闭后再重新下单：取消之前的付款仍可能使其变为已支付。",
+	}
+	doWaitForEnd = i18n.Text{
+		"Wait until the order has closed before you make a new one: until then, a payment can still pay it.",
+		"请等订单关闭后再重新下单：在此之前到达的付款仍会使其变为已支付。",
 	}
 	doOrder = i18n.Text{"If the buyer still wants it, a new order is needed.", "如买家仍需购买，请重新下单。"}
 )
@@ -211,6 +220,9 @@ func (t describer) unpaid() (Line, i18n.Text) {
 		}
 		if last.StalledSince != nil {
 			return Line{last.UpdatedAt, t.Format(isStalled, t.facts(last)), Waiting}, doWait
+		}
+		if expiry := t.order.ExpiresAt; expiry != nil && expiry.Before(cmp.Or(t.Now, time.Now())) {
+			return Line{*expiry, t.Format(isExpired, t.facts(last)), Calm}, doWaitForEnd
 		}
 		return Line{last.UpdatedAt, t.Format(isWaiting, t.facts(last)), Waiting}, doPay
 	case "processing":

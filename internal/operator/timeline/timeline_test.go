@@ -65,6 +65,10 @@ func TestSummarize(t *testing.T) {
 			{"charge_id":"c1","provider":"stripe","status":"pending","debiting":true,"amount":1234}]}`,
 		"Not paid. The order was cancelled, and its charge with Alipay is being closed.": `{"status":"processing","amount":1234,
 			"cancelled_at":"2026-12-20T12:00:00Z","charges":[{"charge_id":"c1","provider":"alipay","status":"pending","amount":1234}]}`,
+		"Not paid. The order has expired, and closes when its charge with Alipay has ended.": `{"status":"processing",
+			"expires_at":"2026-12-19T23:59:00Z","charges":[{"charge_id":"c1","provider":"alipay","status":"pending"}]}`,
+		"Not paid yet: the buyer still has to pay ¥12.34 with Alipay.": `{"expires_at":"2026-12-20T00:01:00Z",
+			"status":"processing","charges":[{"charge_id":"c1","provider":"alipay","status":"pending","amount":1234}]}`,
 		"Not known yet: Alipay has not said whether the buyer paid ¥12.34. We keep asking.": `{"status":"processing","amount":1234,"charges":[
 			{"charge_id":"c1","provider":"alipay","status":"in_doubt","amount":1234}]}`,
 		"Not paid. The last try, with Stripe on 20 December, did not go through. The card has expired.": `{"status":"pending","amount":1234,"charges":[

@@ -43,7 +43,8 @@ BEGIN
       FROM payments.order_story(p_order_id => p_order_id, p_merchant => v_order.merchant) AS e;
     v_next := payments.decide_next_step(p_order => v_order, p_account => v_own);
     RETURN to_jsonb(v_order) - 'withheld' || '{"charges": [], "refunds": [], "disputes": []}' || v_movements || jsonb_build_object(
-        'items', (SELECT coalesce(jsonb_agg(to_jsonb(i.*) - '{order_id,merchant,ordered_at}'::text[] ORDER BY i.sku), '[]')
+        'items', (SELECT coalesce(jsonb_agg(to_jsonb(i.*) - ARRAY['order_id', 'merchant', 'ordered_at']
+                                            ORDER BY i.sku), '[]')
                     FROM payments.order_items AS i WHERE i.merchant = v_order.merchant AND i.order_id = p_order_id),
         'deliverable', v_own.status = 'paid' IS TRUE,
         'undeliverable_reason', CASE WHEN v_order.refused_at IS NOT NULL THEN 'refused'
