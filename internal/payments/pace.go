@@ -12,8 +12,8 @@ import (
 const (
 	// MaxRate keeps a backlog from taking the processors that buyers need.
 	MaxRate = 500
-	// floorShare is the lowest rate, as a share of the provider's usual one.
-	floorShare = 0.1
+	// minRate is the lowest rate. Every server adds its own, and their sum must fit into what buyers leave of a limit.
+	minRate = 1
 	// halveEvery lets the calls that were already under way end, before their refusals count as another limit.
 	halveEvery = 3 * time.Second
 	// caution is how long the rate stays below cautiousShare of one that has met a limit. Each refusal can hit a buyer,
@@ -101,7 +101,7 @@ func (p *pace) slowDown(now time.Time) (float64, bool) {
 }
 
 func (p *pace) set(now time.Time, perSecond float64) {
-	perSecond = max(perSecond, floorShare*p.base)
+	perSecond = max(perSecond, minRate)
 	p.adaptedAt, p.isExhausted = now, false
 	p.limiter.SetLimitAt(now, rate.Limit(perSecond))
 	p.limiter.SetBurstAt(now, int(math.Ceil(min(perSecond, p.base))))

@@ -1,6 +1,7 @@
 package payments
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -19,8 +20,9 @@ type pacedServer struct {
 // buyers' calls that were refused, and the servers' tasks per second.
 func runSale(servers []*pacedServer, now *time.Time, length time.Duration, limit, buyers int) (refused, tasks float64) {
 	provider, gap := rate.NewLimiter(rate.Limit(limit), limit), time.Second/time.Duration(buyers)
+	arrivals := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // simulated buyers
 	for n := range int(length / gap) {
-		*now = now.Add(gap)
+		*now = now.Add(time.Duration(arrivals.ExpFloat64() * float64(gap)))
 		if !provider.AllowN(*now, 1) {
 			refused++
 			servers[n%len(servers)].slowDown(*now)
@@ -56,6 +58,15 @@ func TestProviderSetsTheRateOfTwoServers(t *testing.T) {
 	}
 }
 
+func TestTwoServersFitIntoALimitFarBelowTheirUsualRate(t *testing.T) {
+	t.Parallel()
+	now, servers := time.Now(), []*pacedServer{{pace: newPace(100)}, {pace: newPace(100)}}
+	runSale(servers, &now, 30*time.Second, 40, 28) // They find the limit.
+	refused, tasks := runSale(servers, &now, 10*time.Minute, 40, 28)
+	require.Less(t, refused, 0.01)
+	require.Greater(t, tasks, 7.0, "of the 12 calls a second that the buyers leave")
+}
+
 func TestRateIsHalvedOnceForOneLimitAndReturnsToTheUsualOne(t *testing.T) {
 	t.Parallel()
 	now, p := time.Now(), newPace(100)
@@ -66,7 +77,7 @@ func TestRateIsHalvedOnceForOneLimitAndReturnsToTheUsualOne(t *testing.T) {
 		now = now.Add(halveEvery)
 		p.slowDown(now)
 	}
-	require.InDelta(t, 10, p.adapt(now, false), 0, "the floor")
+	require.InDelta(t, 1, p.adapt(now, false), 0, "the floor")
 	now = now.Add(time.Hour)
 	require.InDelta(t, 100, p.adapt(now, false), 0)
 
