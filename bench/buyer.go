@@ -126,7 +126,7 @@ func (t *trial) recordRejection(got answer, err error, arrival, expiry time.Time
 	switch {
 	case errors.Is(err, errRetryDiffers):
 		return err
-	case got.status == http.StatusServiceUnavailable && got.retryAfter != "":
+	case got.isBusy():
 		t.record(rejected, arrival)
 	case err != nil, got.status >= http.StatusInternalServerError, time.Now().After(expiry):
 		t.record(failed, arrival)

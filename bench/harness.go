@@ -45,6 +45,12 @@ type answer struct {
 	body       []byte
 }
 
+// isBusy reports whether the server started nothing, because it was overloaded or could not get a lock in time.
+func (a answer) isBusy() bool {
+	return a.status == http.StatusServiceUnavailable && a.retryAfter != "" ||
+		a.status == http.StatusConflict && bytes.Contains(a.body, []byte(`"order_busy"`))
+}
+
 // expect returns an error unless the response has the given status, replay header and body. A nil body is not compared.
 func (a answer) expect(err error, status int, replayed string, body []byte) error {
 	switch {

@@ -162,7 +162,8 @@ func (r *longRun) admitBuyers(ctx context.Context, s *suite.Suite, rate float64)
 	if err := cmp.Or(buyers.Wait(), r.trial.drain(ctx)); err != nil {
 		return err
 	}
-	s.Step("the buyers have left; waiting for their charges to end")
+	s.Step("the buyers have left, and %.2f %% were refused; waiting for their charges to end",
+		r.trial.percent(rejected)+r.trial.percent(failed))
 	for _, w := range []*waits{&r.expiries, &r.cancels, &r.losses} {
 		w.await(ctx, s.Seconds(patienceSeconds))
 	}
@@ -239,10 +240,19 @@ func (r *longRun) buy(ctx context.Context, number int, arrival time.Time) error 
 		return nil
 	}
 	r.awaited.Store(closed, r.cancels.begin(time.Now()))
-	if got, err := server.postOnce(ctx, "/v1/orders/"+orderID+"/cancel", "", nil); got.status/100 != 2 {
-		return cmp.Or(err, fmt.Errorf("a cancel got status %d: %s", got.status, got.body))
+	return server.cancelOrder(ctx, orderID)
+}
+
+// cancelOrder repeats a cancel for as long as the server is busy.
+func (h *harness) cancelOrder(ctx context.Context, orderID string) error {
+	for ; ; time.Sleep(time.Second) {
+		got, err := h.postOnce(ctx, "/v1/orders/"+orderID+"/cancel", "", nil)
+		if got.status/100 == 2 {
+			return nil
+		} else if !got.isBusy() {
+			return cmp.Or(err, fmt.Errorf("a cancel got status %d: %s", got.status, got.body))
+		}
 	}
-	return nil
 }
 
 // payWithoutWebhook pays a charge, and adds the wait for its confirmation to found.

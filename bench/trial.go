@@ -27,7 +27,7 @@ const (
 	arrived     event = iota
 	charged           // the charge was created, so the buyer can pay
 	chargedLate       // the same, for a buyer who arrived in the last quarter of the trial
-	rejected          // 503
+	rejected          // 503 or order_busy
 	failed            // another 5xx, or no response in time
 	paid              // the buyer paid at the provider
 	confirmed         // the shop got the confirmation webhook
