@@ -30,11 +30,22 @@ func inMemory(dir string) bool {
 	return kind == tmpfsMagic || kind == ramfsMagic
 }
 
+// nameProcessor returns the processor's model name. A virtual machine may give every generation the same one, such as
+// "AMD EPYC", so a name without a number gets the family and the model.
+func nameProcessor() string {
+	read := func(field string) string { return fromFile("/proc/cpuinfo", `(?m)^`+field+`\s*:\s*(.+)$`) }
+	name, family := read("model name"), read("cpu family")
+	if family == "unknown" || strings.ContainsAny(name, "0123456789") {
+		return name
+	}
+	return fmt.Sprintf("%s family %s model %s", name, family, read("model"))
+}
+
 // Machine describes the machine that the benchmark runs on. It includes no host name or user name.
 func (l *Server) Machine(ctx context.Context) (map[string]string, error) {
 	facts := map[string]string{
 		"os": runtime.GOOS + "/" + runtime.GOARCH, "go": runtime.Version(), "cores": fmt.Sprint(runtime.NumCPU()),
-		"cpu": fromFile("/proc/cpuinfo", `(?m)^model name\s*:\s*(.+)$`), "kernel": fromFile("/proc/version", `^Linux version (\S+)`),
+		"cpu": nameProcessor(), "kernel": fromFile("/proc/version", `^Linux version (\S+)`),
 		"memory": fromFile("/proc/meminfo", `(?m)^MemTotal:\s*(.+)$`),
 	}
 	if l.loan == nil {
