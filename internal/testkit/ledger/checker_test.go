@@ -146,13 +146,16 @@ func TestDeliverableWebhookNeedsARefundThatWasNotMade(t *testing.T) {
 	}
 }
 
-func TestReopenedRefundNeedsItsCaseAndAnInterruptedRequest(t *testing.T) {
+func TestReopenedRefundNeedsItsFailureAndAnInterruptedRequest(t *testing.T) {
 	t.Parallel()
 	e := inventEvidence(t, pgtest.New(t).Conn(t), `
 		INSERT INTO payments.movements (merchant, order_id, kind, movement_id, of_id, idempotency_key, fence, provider, amount, currency,
 		                                status, created_at, updated_at)
 		VALUES ('shop', 'c00order00002', 'refund', 'made', 'ch_C', 'k2', 0, 'alipay', 10, 'CNY', 'succeeded', now(), now());
-		SELECT payments.open_refund_case(p_refund => m, p_kind => 'refund_failed') FROM payments.movements AS m WHERE movement_id = 'made'`, "")
+		INSERT INTO payments.journal (merchant, order_id, event, detail, at)
+		SELECT 'shop', 'c00order00002', event, '{"refund_id": "made"}', clock_timestamp()
+		  FROM unnest('{refund_started, refund_released, refund_started, refund_released, refund_released}'::text[])
+		       AS event`, "")
 	call := &apiclient.Call{OrderID: paidOnce}
 	e.Calls = append(e.Calls, call)
 	call.Record(apiclient.Response{Status: 201, Body: `{"refund_id":"made"}`})
@@ -160,6 +163,11 @@ func TestReopenedRefundNeedsItsCaseAndAnInterruptedRequest(t *testing.T) {
 	call.Record(apiclient.Response{Status: 504, Body: `{"retry":"same_key"}`})
 	require.True(t, e.excuseRefundFailed(paidOnce+" refund_failed made", 1))
 	require.False(t, e.excuseRefundFailed(paidOnce+" refund_failed made", 2))
+	for range 2 {
+		call.Record(apiclient.Response{Status: 504, Body: `{"retry":"same_key"}`})
+	}
+	require.True(t, e.excuseRefundFailed(paidOnce+" refund_failed made", 2))
+	require.False(t, e.excuseRefundFailed(paidOnce+" refund_failed made", 3), "it was started only twice")
 }
 
 func TestUnpaidRefundNeedsAPendingResponseAWebhookAndACause(t *testing.T) {

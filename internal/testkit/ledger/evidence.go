@@ -44,9 +44,9 @@ type Database struct {
 	// Events, so that the checker can find the refund for a refund_failed webhook.
 	Refunds map[string]struct {
 		OrderID, ID string
-		// Cases counts the refund's refund_failed cases, including resolved ones.
-		Attempts, Cases int
-		Failed          bool // at least one attempt has failed
+		// Failures counts how often the journal says that the refund was started and then failed.
+		Attempts, Failures int
+		Failed             bool // at least one attempt has failed
 	}
 	Items []struct {
 		OrderID, SKU string
@@ -103,8 +103,10 @@ WITH succeeded AS (
     UNION ALL SELECT ' recovery_started ' || to_char(detected_at AT TIME ZONE 'UTC', 'YYYYMMDD"T"HH24MISS.US"Z"') FROM payments.recoveries
 ), refunds AS (
     SELECT order_id AS orderid, coalesce(retry_of, movement_id) AS id, count(*) AS attempts, bool_or(status = 'failed') AS failed,
-           max((SELECT count(*) FROM payments.cases AS c
-                 WHERE c.order_id = m.order_id AND c.kind = 'refund_failed' AND c.detail ->> 'refund_id' = m.movement_id)) AS cases
+           max((SELECT least(count(*) FILTER (WHERE j.event = 'refund_started'),
+                             count(*) FILTER (WHERE j.event IN ('refund_failed', 'refund_released')))
+                  FROM payments.journal AS j
+                 WHERE j.order_id = m.order_id AND j.detail ->> 'refund_id' = m.movement_id)) AS failures
       FROM payments.movements AS m WHERE kind = 'refund' GROUP BY 1, 2
 ), items AS (
     SELECT order_id AS orderid, i.sku, i.quantity, i.stock = 'taken' AS taken,

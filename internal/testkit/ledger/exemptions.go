@@ -35,9 +35,9 @@ const (
 	// It allows one webhook per attempt if the database records any attempt of this refund as failed. It allows the
 	// same if the provider declined any refund of the order.
 	//
-	// A retry can also reopen a failed attempt, so that the database no longer records it as failed. To cover that, the
-	// rule also accepts the webhooks if each has its own console case of kind refund_failed, and its own refund request
-	// that got no final response.
+	// A retry can also reopen a failed attempt, which may then succeed or fail again. To cover that, the rule also
+	// accepts the webhooks if each has its own start and failure in the journal, and its own refund request that got no
+	// final response.
 	ruleRefundFailed = "webhook about a failed refund"
 	// rulePendingFailed accepts a refund that got 201 with the status pending, but was never paid. The merchant must
 	// have received its refund_failed webhook, and the failure must have one of these causes:
@@ -171,7 +171,7 @@ func (e *Evidence) wasRefundDeclined(orderID string) bool {
 func (e *Evidence) excuseRefundFailed(webhook string, sent int) bool {
 	refund := e.Refunds[webhook]
 	failed := sent <= refund.Attempts && (refund.Failed || e.wasRefundDeclined(refund.OrderID))
-	return (failed || sent <= min(refund.Cases, e.countInterruptions(refund.OrderID, refund.ID))) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
+	return (failed || sent <= min(refund.Failures, e.countInterruptions(refund.OrderID, refund.ID))) && e.exempt(ruleRefundFailed, refund.OrderID, "refund %s", refund.ID)
 }
 
 // countInterruptions counts how often a request for the refund ended without a final response, as the clients saw it.
