@@ -51,7 +51,8 @@ type Options struct {
 	Failover Failover
 	// Binary is the path of the payonce program. If it is empty, the program is built.
 	Binary string
-	// Dir is the folder for logs and data. If it is empty, a temporary folder is used and then removed.
+	// Dir is the folder for logs and data. If it is empty, a temporary folder is used, and removed unless an
+	// invariant was violated.
 	Dir string
 	// Progress receives occasional progress lines.
 	Progress io.Writer
@@ -99,8 +100,14 @@ func Run(ctx context.Context, options Options) (report Report, err error) {
 	if err != nil {
 		return Report{}, err
 	}
-	defer func() { err = errors.Join(err, remove()) }()
 	w := &world{options: options, dir: dir, started: time.Now(), wavered: map[string]bool{}}
+	defer func() {
+		if len(report.Broken()) > 0 {
+			w.say("the logs and the database stay in %s", dir)
+			return
+		}
+		err = errors.Join(err, remove())
+	}()
 	err = w.open(ctx)
 	defer func() { err = errors.Join(err, w.close(context.WithoutCancel(ctx))) }()
 	if err != nil {

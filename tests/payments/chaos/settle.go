@@ -101,7 +101,8 @@ func (w *world) askAgain(ctx context.Context) {
 	for range askers {
 		running.Go(func() {
 			for s := range waiting {
-				s.SendUntilFinal(ctx, requestTimeout, finishWithin)
+				// A refund that was in doubt cannot be queued, so at WeChat Pay it waits a minute after another.
+				s.SendUntilFinal(ctx, requestTimeout, finishWithin+time.Minute)
 			}
 		})
 	}
