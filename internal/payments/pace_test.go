@@ -20,7 +20,7 @@ type pacedServer struct {
 // buyers' calls that were refused, and the servers' tasks per second.
 func runSale(servers []*pacedServer, now *time.Time, length time.Duration, limit, buyers int) (refused, tasks float64) {
 	provider, gap := rate.NewLimiter(rate.Limit(limit), limit), time.Second/time.Duration(buyers)
-	arrivals := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // simulated buyers
+	arrivals := rand.New(rand.NewPCG(1, 2))
 	for n := range int(length / gap) {
 		*now = now.Add(time.Duration(arrivals.ExpFloat64() * float64(gap)))
 		if !provider.AllowN(*now, 1) {
