@@ -11,8 +11,8 @@ require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/boombuler/barcode v1.2.0
 	github.com/cenkalti/backoff/v7 v7.1.5
-	github.com/chromedp/cdproto v0.162.10
-	github.com/chromedp/chromedp v0.25.2
+	github.com/chromedp/cdproto v0.162.11
+	github.com/chromedp/chromedp v0.25.3
 	github.com/exaring/otelpgx v0.14.0
 	github.com/getkin/kin-openapi v0.154.0
 	github.com/go-jose/go-jose/v4 v4.1.9
