@@ -102,3 +102,25 @@ func TestNarrowGrantsOfAReconcilerAreNoError(t *testing.T) {
 	run(t, conn, "GRANT EXECUTE ON FUNCTION guard.settle_doubt_with_remark TO payonce_app")
 	require.Empty(t, rows(t, conn, check))
 }
+
+func TestTheOldestExpiredKeyCostsFewPagesWithAnyStatistics(t *testing.T) {
+	t.Parallel()
+	const fillExpired = `
+		INSERT INTO guard.idempotency_keys (scope, key, request_path, request_hash, fence, created_at, locked_at,
+		                                    lease_until, completed_at, expires_at, response_status)
+		SELECT 's', n, '/', sha256(''), 1, t, t, t, t, t, 200
+		  FROM generate_series(1, 5000) AS n, LATERAL (SELECT now() - make_interval(days => 9, secs => n)) AS s (t)`
+	const check = "SELECT 1 / count(*) FROM guard.check_installation() WHERE code = 'not_purged'"
+	db := pgtest.Unused(t)
+	owner := db.Conn(t)
+	run(t, owner, "ALTER TABLE guard.idempotency_keys SET (autovacuum_enabled = off)")
+	for _, statistics := range []string{"SELECT", "DELETE FROM guard.idempotency_keys; ANALYZE guard.idempotency_keys"} {
+		run(t, owner, statistics)
+		run(t, owner, fillExpired)
+		conn := db.Conn(t)
+		run(t, conn, check) // The first scan marks the index's dead entries.
+		require.Less(t, pgtest.Pages(t, conn, check), 40, statistics)
+		whole := pgtest.Pages(t, conn, "SELECT count(note) FROM guard.idempotency_keys")
+		require.Less(t, pgtest.Pages(t, conn, "SELECT * FROM guard.stats()"), whole+40, "one pass counts the keys")
+	}
+}

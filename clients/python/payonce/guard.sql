@@ -738,6 +738,7 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET jit = off
+SET enable_sort = off
 AS $function$
 DECLARE
     c_schema  CONSTANT text := 'guard';
@@ -774,9 +775,10 @@ BEGIN
                         WHERE i.indrelid = to_regclass(format('guard.%I', t.name)) AND i.indisprimary);
     -- Without their indexes, these queries would read the whole table.
     IF v_indexes IS NULL THEN
-        SELECT min(k.expires_at) INTO v_expired
+        SELECT k.expires_at INTO v_expired -- The header of stats explains why this is not min().
           FROM guard.idempotency_keys AS k
-         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue AND k.note IS NULL;
+         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue AND k.note IS NULL
+         ORDER BY k.expires_at LIMIT 1;
         v_notes := guard.count_overdue_notes(c_enough);
     END IF;
 
@@ -3115,6 +3117,9 @@ COMMENT ON FUNCTION guard.sent_downstream_key(text, text, text, bytea) IS
 -- enable_bitmapscan is off because, between vacuums, the index of unfinished keys has a dead entry for every completed
 -- request. A plain index scan marks each such entry as dead and skips it from then on. A bitmap scan would read all
 -- their rows on every call.
+--
+-- enable_sort is off so that the oldest expired key comes from the start of its index. With missing or old statistics,
+-- min() would read every expired key.
 CREATE OR REPLACE FUNCTION guard.stats()
 RETURNS TABLE (
     total                 bigint,
@@ -3133,6 +3138,7 @@ SET search_path = pg_catalog, pg_temp
 SET jit = off
 SET enable_seqscan = off
 SET enable_bitmapscan = off
+SET enable_sort = off
 AS $function$
 DECLARE
     c_pages   CONSTANT int := 4096;
@@ -3153,9 +3159,10 @@ BEGIN
                 ON r.scope = k.scope AND r.key = k.key AND r.fence = nullif(k.fence, k.abandoned_fence)
              WHERE k.response_status IS NULL) AS k;
 
-    SELECT min(k.expires_at) INTO oldest_expired_at
+    SELECT k.expires_at INTO oldest_expired_at
       FROM guard.idempotency_keys AS k
-     WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL;
+     WHERE k.response_status IS NOT NULL AND k.expires_at <= v_now AND k.note IS NULL
+     ORDER BY k.expires_at LIMIT 1;
 
     -- Keys per page at the last VACUUM or ANALYZE; null before the first one.
     SELECT c.reltuples / c.relpages INTO v_density

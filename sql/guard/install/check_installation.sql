@@ -6,6 +6,7 @@ STABLE
 SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 SET jit = off
+SET enable_sort = off
 AS $function$
 DECLARE
     c_schema  CONSTANT text := 'guard';
@@ -42,9 +43,10 @@ BEGIN
                         WHERE i.indrelid = to_regclass(format('guard.%I', t.name)) AND i.indisprimary);
     -- Without their indexes, these queries would read the whole table.
     IF v_indexes IS NULL THEN
-        SELECT min(k.expires_at) INTO v_expired
+        SELECT k.expires_at INTO v_expired -- The header of stats explains why this is not min().
           FROM guard.idempotency_keys AS k
-         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue AND k.note IS NULL;
+         WHERE k.response_status IS NOT NULL AND k.expires_at < now() - c_overdue AND k.note IS NULL
+         ORDER BY k.expires_at LIMIT 1;
         v_notes := guard.count_overdue_notes(c_enough);
     END IF;
 
