@@ -16,15 +16,16 @@ const monthsPatience = 2 * time.Second
 // snapshot, a result is reused for longer if it took longer.
 type monthWatch struct {
 	mu sync.Mutex
-	// latest may still be running. ended is the newest check that has a result.
+	// latest may still be running. ended is the newest check that has ended.
 	latest, ended *monthCheck
 }
 
 // monthCheck is one run of ListChangedMonths. Its fields are set when done is closed.
 type monthCheck struct {
-	done    chan struct{}
-	changed []reconciliation.ChangedMonth
-	staleAt time.Time
+	done      chan struct{}
+	changed   []reconciliation.ChangedMonth
+	hasFailed bool
+	staleAt   time.Time
 }
 
 // forget discards the results, because a form has changed the books.
@@ -52,10 +53,12 @@ func (c *Console) startMonthCheck(ctx context.Context) *monthCheck {
 		changed, err := (&reconciliation.Books{DB: c.Pool}).ListChangedMonths(ctx)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		check.changed, check.staleAt = changed, time.Now().Add(max(freshFor, costFactor*time.Since(started)))
+		check.changed, check.hasFailed = changed, err != nil
+		check.staleAt = time.Now().Add(max(freshFor, costFactor*time.Since(started)))
 		if err != nil {
 			c.Log.WarnContext(ctx, "could not check the signed-off months", "error", err)
-		} else if w.latest == check {
+		}
+		if w.latest == check {
 			w.ended = check
 		}
 	}()
@@ -63,7 +66,7 @@ func (c *Console) startMonthCheck(ctx context.Context) *monthCheck {
 }
 
 // listChangedMonths returns the newest result for a merchant's own and the shared accounts, or for all. isKnown is
-// false if there is no result yet.
+// false if there is no result yet, or the newest check has failed.
 func (v *visit) listChangedMonths(merchant string) (changed []reconciliation.ChangedMonth, isKnown bool) {
 	select {
 	case <-v.startMonthCheck(v.r.Context()).done:
@@ -71,7 +74,7 @@ func (v *visit) listChangedMonths(merchant string) (changed []reconciliation.Cha
 	}
 	v.months.mu.Lock()
 	defer v.months.mu.Unlock()
-	if v.months.ended == nil {
+	if v.months.ended == nil || v.months.ended.hasFailed {
 		return nil, false
 	}
 	return slices.DeleteFunc(slices.Clone(v.months.ended.changed), func(m reconciliation.ChangedMonth) bool {

@@ -66,6 +66,17 @@ func TestAMonthThatChangesAfterItsSignOffSaysSoOnEveryPage(t *testing.T) {
 	ann.awaitOverview("Nothing is waiting")
 }
 
+func TestAFailedCheckOfTheMonthsEndsTheAllClear(t *testing.T) {
+	t.Parallel()
+	h := setup(t)
+	ann := h.ann()
+	ann.awaitOverview("Nothing is waiting")
+	h.exec("ALTER TABLE payments.statement_signoffs RENAME month TO hidden")
+	require.NotContains(t, ann.awaitOverview("months are still being checked"), "Nothing is waiting")
+	h.exec("ALTER TABLE payments.statement_signoffs RENAME hidden TO month")
+	ann.awaitOverview("Nothing is waiting")
+}
+
 func TestASignOffIsRefusedIfMoneyHasMovedBetweenDays(t *testing.T) {
 	t.Parallel()
 	h := setup(t)
