@@ -127,10 +127,6 @@ var (
 		"请勿再对已保存的银行卡扣款，请买家到店铺中支付本订单。",
 	}
 	doWaitForClose = i18n.Text{
-		"Wait until the order has closed before you make a new one: a payment from before the cancel can still pay it.",
-		"请等订单关闭后再重新下单：取消之前的付款仍可能使其变为已支付。",
-	}
-	doWaitForEnd = i18n.Text{
 		"Wait until the order has closed before you make a new one: until then, a payment can still pay it.",
 		"请等订单关闭后再重新下单：在此之前到达的付款仍会使其变为已支付。",
 	}
@@ -222,7 +218,7 @@ func (t describer) unpaid() (Line, i18n.Text) {
 			return Line{last.UpdatedAt, t.Format(isStalled, t.facts(last)), Waiting}, doWait
 		}
 		if expiry := t.order.ExpiresAt; expiry != nil && expiry.Before(cmp.Or(t.Now, time.Now())) {
-			return Line{*expiry, t.Format(isExpired, t.facts(last)), Calm}, doWaitForEnd
+			return Line{*expiry, t.Format(isExpired, t.facts(last)), Calm}, doWaitForClose
 		}
 		return Line{last.UpdatedAt, t.Format(isWaiting, t.facts(last)), Waiting}, doPay
 	case "processing":
