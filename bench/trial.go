@@ -196,7 +196,7 @@ func (t *trial) listFigures() []report.Figure {
 	return []report.Figure{
 		{Name: "buyers arriving", Value: t.perSecond(arrived), Unit: "/s"},
 		{Name: "successful charges", Value: t.perSecond(charged), Unit: "/s"},
-		{Name: "buyers rejected with 503 and Retry-After", Value: t.percent(rejected), Unit: "%"},
+		{Name: "buyers told to retry later", Value: t.percent(rejected), Unit: "%"},
 		{Name: "buyers with another failure", Value: t.percent(failed), Unit: "%"},
 		{Name: "arrival to charge response, p50", Value: t.latencies[charged].Millis(50), Unit: "ms"},
 		{Name: "arrival to charge response, p99", Value: t.latencies[charged].Millis(99), Unit: "ms"},
