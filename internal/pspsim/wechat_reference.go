@@ -8,8 +8,8 @@ import (
 const wechatReferenceUsed = "OUT_TRADE_NO_USED"
 
 // takeReference binds a reference to a payment code, unless it is taken already, and returns the code that it is bound
-// to. An empty code takes the reference for nobody. No query shows any of this. docs/psp/simulator.md says which of
-// these rules are unconfirmed. The caller holds mu.
+// to. An empty code takes the reference for nobody. No query shows any of this. docs/reference/simulated-rules.md says
+// which of these rules are unconfirmed. The caller holds mu.
 func (a *wechatAPI) takeReference(reference, code string) string {
 	if first, isTaken := a.firstCodes[reference]; isTaken {
 		return first
