@@ -105,8 +105,8 @@ func TestTheComparisonWithTheTextbookGuardFollowsTheFigures(t *testing.T) {
 		r.Figures = append(r.Figures, count)
 	}
 	files := renderRuns(t, r)
-	require.Contains(t, files[documentFile], "| Chip | 1.20 / 1.00 | 1.90 / 1.50 | 1 | 0.40 ms |")
-	require.Contains(t, files[documentFile], "| Chip | 3.00 / 2.00 | 2.00 / 2.50 | 4 | 0.25 ms |")
+	require.Contains(t, files[documentFile], "`guard.finish` | 1.20 / 1.00 | 1.90 / 1.50 | 1 | 0.40 ms |")
+	require.Contains(t, files[documentFile], "safe checkout | 3.00 / 2.00 | 2.00 / 2.50 | 4 | 0.25 ms |")
 	require.Contains(t, files["README.md"], "with the database 0.4 ms further away.")
 	require.NotContains(t, files[documentFile], "same data center")
 

@@ -54,21 +54,28 @@ func (all runs) Newest(experiment string) run {
 }
 
 // Source names the command of an experiment, and the processors and commits on which it ran.
-func (all runs) Source(experiment string) string { return "Source: " + all.cite(experiment) + "." }
+func (all runs) Source(experiment string) string {
+	return "Source: " + all.cite(experiment, all) + "."
+}
 
 // NewestSource is Source for the newest run of each experiment.
 func (all runs) NewestSource(experiments ...string) string {
 	var cited []string
 	for _, name := range experiments {
-		cited = append(cited, runs{all.Newest(name)}.cite(name))
+		cited = append(cited, all.cite(name, runs{all.Newest(name)}))
 	}
 	return "Source: " + strings.Join(cited, "; ") + "."
 }
 
-func (all runs) cite(experiment string) string {
+// cite names the processors only if the pages have figures of several.
+func (all runs) cite(experiment string, cited runs) string {
 	var places []string
-	for _, r := range all.Having(experiment) {
-		places = append(places, fmt.Sprintf("on the %s at commit `%s`", r.Processor(), r.Parts[experiment].Commit))
+	for _, r := range cited.Having(experiment) {
+		place := "at commit `" + r.Parts[experiment].Commit + "`"
+		if len(all) > 1 {
+			place = "on the " + r.Processor() + " " + place
+		}
+		places = append(places, place)
 	}
 	return fmt.Sprintf("`go run ./bench run --only %s`, %s", experiment, strings.Join(places, ", and "))
 }
