@@ -7,12 +7,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/payonce/payonce/internal/database/postgres"
 	"github.com/payonce/payonce/internal/money"
 )
 
 const importOrderSQL = `SELECT payments.import_order(p_merchant => $1::text, p_order_id => $2::text,
        p_rows => $3::jsonb, p_checkout => nullif($4::interval, '0'), p_dry_run => $5::boolean)`
+
+// importRowTime is what each row adds to the timeout of the one call that stores an order's rows.
+const importRowTime = 250 * time.Millisecond
 
 var errSeveralOrders = errors.New("the charges of one import must belong to one order")
 
@@ -101,7 +106,8 @@ func (s *Service) ImportOrder(
 		Outcomes []string      `json:"outcomes"`
 		Order    ImportedOrder `json:"order"`
 	}
-	err = s.settling.QueryRow(ctx, importOrderSQL,
+	bounded := postgres.NewBounded(s.pool, settleTime).Extend(time.Duration(len(rows)) * importRowTime)
+	err = postgres.SanitizingDB{DB: bounded}.QueryRow(ctx, importOrderSQL,
 		charges[0].Merchant, charges[0].OrderID, string(encoded), s.config.Checkout, options.DryRun).Scan(&stored)
 	if err != nil {
 		return result, fmt.Errorf("store the charges: %w", err)

@@ -32,13 +32,18 @@ const readOnlyTransaction = "25006"
 // Bounded makes calls through a pool, and limits how long each waits for a free connection. When the database is
 // slow, requests then fail early instead of piling up.
 type Bounded struct {
-	pool *pgxpool.Pool
-	wait time.Duration
+	pool        *pgxpool.Pool
+	wait, extra time.Duration
 }
 
 // NewBounded creates a Bounded. The wait argument must be above 0.
 func NewBounded(pool *pgxpool.Pool, wait time.Duration) *Bounded {
 	return &Bounded{pool: pool, wait: wait}
+}
+
+// Extend returns a Bounded whose calls may take longer than others, for a call that does the work of many.
+func (b *Bounded) Extend(extra time.Duration) *Bounded {
+	return &Bounded{pool: b.pool, wait: b.wait, extra: extra}
 }
 
 // QueryRow is pgxpool.Pool.QueryRow; its Scan fails with ErrBusy when no
@@ -48,7 +53,7 @@ func (b *Bounded) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
 	if err != nil {
 		return failed{err}
 	}
-	ctx, done := atMost(ctx, timeouts.Scale(maxCallTime))
+	ctx, done := atMost(ctx, timeouts.Scale(maxCallTime+b.extra))
 	return &releasing{conn: conn, row: conn.QueryRow(ctx, sql, args...), done: done}
 }
 

@@ -1,6 +1,8 @@
 -- Adds to the sums of an order's own payment what its buyer's other payments have lost beyond their amounts. For
 -- example, an extra payment of 10.00 is refunded, and a dispute then takes 4.00 more. The buyer has that 4.00 too.
 -- Nothing is known to be beyond an unknown amount.
+--
+-- sum_returns reads the whole order, so it is called only for a payment whose movements add up to more than its amount.
 CREATE OR REPLACE FUNCTION payments.add_overflow(p_sums payments.payment_sums, p_charge payments.movements)
 RETURNS payments.payment_sums
 LANGUAGE plpgsql
@@ -20,7 +22,12 @@ BEGIN
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id
            AND (m.kind = 'charge' AND m.status = 'succeeded' AND m.movement_id <> p_charge.movement_id
                 AND m.currency = p_charge.currency AND (m.held IS NULL OR NOT m.unmarked)
-                AND m.amount_unknown IS NOT TRUE) IS TRUE
+                AND m.amount_unknown IS NOT TRUE AND m.movement_id = ANY (ARRAY(
+                    SELECT CASE WHEN r.kind = 'charge' THEN r.movement_id ELSE r.of_id END
+                      FROM payments.movements AS r
+                     WHERE r.merchant = p_charge.merchant AND r.order_id = p_charge.order_id
+                     GROUP BY 1
+                    HAVING sum(CASE WHEN r.kind = 'charge' THEN -r.amount ELSE r.amount::bigint END) > 0))) IS TRUE
     LOOP
         v_other := payments.sum_returns(p_charge => v_charge);
         v_beyond := v_other.refunded + v_other.lost - v_other.exchange - v_other.paid;

@@ -2,6 +2,10 @@
 -- each payment, it stores what is owed, plans the reconciler's next look, and opens or resolves the cases. It then
 -- tells the shop if the order has become deliverable, because the shop may have read it while it was not.
 --
+-- While an import applies a charge's history, the transaction's setting payonce.imported_charge has that charge's
+-- merchant, order and ID. Of that order, only this payment and the order's own are then settled, or else each row would
+-- settle all rows before it again. import_order settles the others once, after its last row.
+--
 -- Locks: the order. Most callers have locked it already.
 CREATE OR REPLACE FUNCTION payments.settle_payments(p_merchant text, p_order_id text)
 RETURNS void
@@ -17,20 +21,23 @@ DECLARE
     v_stored   payments.returns;
     v_refund   payments.movements;
     v_withheld boolean := false;
+    v_imported text[] := nullif(current_setting('payonce.imported_charge', true), '')::text[];
+    v_only     text := CASE WHEN v_imported[1] = p_merchant AND v_imported[2] = p_order_id THEN v_imported[3] END;
 BEGIN
     v_order := payments.lock_order(p_merchant => p_merchant, p_order_id => p_order_id);
     -- A statement may have shown a refund before its payment was reported.
     FOR v_refund IN
         SELECT m.* FROM payments.movements AS m
-          JOIN payments.movements AS c ON c.merchant = m.merchant AND c.order_id = m.order_id
          WHERE m.merchant = p_merchant AND m.order_id = p_order_id
-           AND (m.kind = 'provisional_refund' AND m.promised IS NULL
-                AND c.movement_id = m.of_id AND c.kind = 'charge' AND c.status = 'succeeded') IS TRUE
+           AND (m.kind = 'provisional_refund' AND m.promised IS NULL AND m.of_id = ANY (ARRAY(
+                   SELECT c.movement_id FROM payments.movements AS c
+                    WHERE c.merchant = p_merchant AND c.order_id = p_order_id
+                      AND (c.kind = 'charge' AND c.status = 'succeeded') IS TRUE))) IS TRUE
     LOOP
         PERFORM payments.promise_return(p_refund => v_refund);
     END LOOP;
 
-    FOR v_account IN SELECT * FROM payments.list_payments(p_order => v_order) LOOP
+    FOR v_account IN SELECT * FROM payments.list_payments(p_order => v_order, p_only_extra => v_only) LOOP
         CONTINUE WHEN v_account.hold = 'provisional';
         IF v_account.charge_id = v_order.paid_charge_id THEN
             v_withheld := v_account.reason IS NOT NULL;

@@ -1,5 +1,5 @@
 -- Returns the current facts on which a case's advice depends. Its amounts are those of the payment's account.
-CREATE OR REPLACE FUNCTION payments.describe_case_state(p_merchant text, p_case_id bigint)
+CREATE OR REPLACE FUNCTION payments.describe_case_state(p_merchant text, p_case_id bigint, p_version text DEFAULT NULL)
 RETURNS jsonb
 LANGUAGE plpgsql
 STABLE
@@ -33,7 +33,8 @@ BEGIN
         'disputed', coalesce(v_account.lost + v_account.contested, 0), 'lost', coalesce(v_account.lost, 0),
         'underway', (v_account.underway + v_account.stranded > 0) IS TRUE, 'submitted', v_charge.submitted IS TRUE,
         'written_off', coalesce(v_account.written_off, 0), 'replaced', coalesce(v_account.replaced, 0),
-        'held', v_account.held IS NOT NULL, 'version', payments.derive_order_version(p_order => v_order));
+        'held', v_account.held IS NOT NULL,
+        'version', coalesce(p_version, payments.derive_order_version(p_order => v_order)));
 
     IF v_account.case_id = p_case_id THEN
         -- Only Go knows which failures are final, so it gets the latest code and revises the action.
@@ -84,5 +85,6 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.describe_case_state(text, bigint) IS
-'Internal: the type State in internal/casetext explains the fields. "action" is the result of decide_case_action.';
+COMMENT ON FUNCTION payments.describe_case_state(text, bigint, text) IS
+'Internal: the type State in internal/casetext explains the fields. "action" is the result of decide_case_action.
+p_version: the result of derive_order_version, if the caller has it already; empty if the caller needs none.';

@@ -1,5 +1,5 @@
 -- Returns the result of describe_case_state with one more field, after_loss (may_have_lost_repayment).
-CREATE OR REPLACE FUNCTION payments.describe_open_case(p_merchant text, p_case_id bigint)
+CREATE OR REPLACE FUNCTION payments.describe_open_case(p_merchant text, p_case_id bigint, p_version text DEFAULT NULL)
 RETURNS jsonb
 LANGUAGE plpgsql
 VOLATILE
@@ -9,7 +9,8 @@ SET enable_seqscan = off
 SET plan_cache_mode = auto -- With the setting of operator_case_list, every query would be planned for each case.
 AS $function$
 DECLARE
-    v_state  jsonb := payments.describe_case_state(p_merchant => p_merchant, p_case_id => p_case_id);
+    v_state  jsonb := payments.describe_case_state(
+        p_merchant => p_merchant, p_case_id => p_case_id, p_version => p_version);
     v_case   payments.cases;
     v_charge payments.movements;
 BEGIN
@@ -20,5 +21,5 @@ BEGIN
 END;
 $function$;
 
-COMMENT ON FUNCTION payments.describe_open_case(text, bigint) IS
+COMMENT ON FUNCTION payments.describe_open_case(text, bigint, text) IS
 'Internal: the result of describe_case_state. "after_loss" says that a repayment for this case may be among lost commits.';

@@ -1,6 +1,7 @@
 -- Stores one charge that another system made, or applies the provider's new report to one that is stored already.
 --
--- The caller holds the advisory locks, and rolls everything back unless the outcome is imported.
+-- The caller holds the advisory locks, and rolls everything back unless the outcome is imported. Otherwise it
+-- calls settle_payments afterwards.
 CREATE OR REPLACE FUNCTION payments.import_one_charge(
     p_merchant text,
     p_order_id text,
@@ -80,7 +81,10 @@ BEGIN
          WHERE o.merchant = p_merchant AND o.order_id = p_order_id AND o.status = 'closed'
            AND v_charge.status <> 'succeeded';
     END IF;
+    -- settle_payments explains this setting.
+    PERFORM set_config('payonce.imported_charge', ARRAY[p_merchant, p_order_id, v_charge.movement_id]::text, true);
     v_charge := payments.import_history(p_charge => v_charge, p_row => v_row);
+    PERFORM set_config('payonce.imported_charge', '', true);
     RETURN CASE WHEN v_is_paid AND (v_charge.status <> 'succeeded' OR v_charge.trade_no <> v_report.trade_no)
                 THEN 'not_booked' ELSE 'imported' END;
 END;

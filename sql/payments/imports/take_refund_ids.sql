@@ -26,12 +26,13 @@ BEGIN
      WHERE m.merchant = p_charge.merchant AND m.movement_id = p_charge.movement_id;
     FOR v_refund IN
         SELECT m.* FROM payments.movements AS m
-          JOIN payments.movements AS earlier ON earlier.merchant = m.merchant AND earlier.order_id = m.order_id
          WHERE m.merchant = p_charge.merchant AND m.order_id = p_charge.order_id
            AND (m.kind = 'refund' AND m.origin = 'client' AND m.status IN ('pending', 'succeeded')
-                AND m.retry_of IS NULL AND m.movement_id = ANY (v_new)
-                AND earlier.of_id = p_charge.movement_id AND earlier.kind = 'refund' AND earlier.origin = 'external'
-                AND earlier.status <> 'failed' AND earlier.amount = m.amount) IS TRUE
+                AND m.retry_of IS NULL AND m.movement_id = ANY (v_new) AND m.amount::bigint = ANY (ARRAY(
+                    SELECT earlier.amount::bigint FROM payments.movements AS earlier
+                     WHERE earlier.merchant = p_charge.merchant AND earlier.order_id = p_charge.order_id
+                       AND (earlier.of_id = p_charge.movement_id AND earlier.kind = 'refund'
+                            AND earlier.origin = 'external' AND earlier.status <> 'failed') IS TRUE))) IS TRUE
     LOOP
         PERFORM payments.open_refund_case(p_refund => v_refund, p_kind => 'refunded_twice');
     END LOOP;

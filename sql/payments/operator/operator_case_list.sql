@@ -38,6 +38,7 @@ DECLARE
     v_ids      bigint[];
     v_keys     text[];
     v_known    jsonb;
+    v_versions jsonb;
     v_rows     jsonb;
     v_next     jsonb;
 BEGIN
@@ -108,6 +109,12 @@ BEGIN
            || jsonb_object_agg(CASE WHEN o.listed THEN o.merchant ELSE '' END || chr(1) || o.order_id,
                                jsonb_build_array(o.merchant, o.currency)) INTO v_known
       FROM payments.orders AS o WHERE o.order_id = ANY (v_keys);
+    -- An order's version reads all of its payments, so its cases share one.
+    SELECT jsonb_object_agg(s.merchant || chr(1) || s.order_id, payments.derive_order_version(
+               p_order => payments.find_order(p_merchant => s.merchant, p_order_id => s.order_id))) INTO v_versions
+      FROM (SELECT r ->> 'merchant', r ->> 'order_id' FROM jsonb_array_elements(v_rows) AS r
+             WHERE p_describe AND r ->> 'resolved_at' IS NULL
+             GROUP BY 1, 2 HAVING count(*) > 1) AS s (merchant, order_id);
     SELECT jsonb_agg(r.value - 'charge_id' || jsonb_build_object(
                'order_known', o.known IS NOT NULL,
                'merchant', coalesce(o.known ->> 0, nullif(r.value ->> 'merchant', '')),
@@ -115,11 +122,13 @@ BEGIN
            || CASE WHEN p_describe AND r.value ->> 'resolved_at' IS NULL
                              AND (o.known IS NOT NULL OR r.value ->> 'charge_id' IS NOT NULL)
                         THEN jsonb_build_object('state', payments.describe_open_case(
-                            p_merchant => r.value ->> 'merchant', p_case_id => (r.value -> 'case_id')::bigint))
+                            p_merchant => r.value ->> 'merchant', p_case_id => (r.value -> 'case_id')::bigint,
+                            p_version => v_versions ->> k.order_key))
                         ELSE '{}' END ORDER BY r.ordinality)
       INTO v_rows
       FROM jsonb_array_elements(v_rows) WITH ORDINALITY AS r,
-           LATERAL (SELECT v_known -> ((r.value ->> 'merchant') || chr(1) || (r.value ->> 'order_id'))) AS o (known);
+           LATERAL (SELECT (r.value ->> 'merchant') || chr(1) || (r.value ->> 'order_id')) AS k (order_key),
+           LATERAL (SELECT v_known -> k.order_key) AS o (known);
     RETURN jsonb_build_object('rows', coalesce(v_rows, '[]'), 'next', CASE WHEN v_next IS NOT NULL THEN
         jsonb_build_object('resolved_at', v_next -> 'resolved_at', 'due_at', v_next -> 'due_at',
                            'opened_at', v_next -> 'opened_at', 'case_id', v_next -> 'case_id') END);

@@ -24,8 +24,8 @@ BEGIN
         v_payload := v_payload || jsonb_build_object('resolved_at', (
             SELECT c.resolved_at FROM payments.cases AS c WHERE c.merchant = p_event.merchant AND c.case_id = (v_payload ->> 'case_id')::bigint));
         IF v_payload ->> 'resolved_at' IS NULL AND (v_order.order_id IS NOT NULL OR v_payload ? 'charge_id') THEN
-            v_payload := v_payload || jsonb_build_object(
-                'state', payments.describe_open_case(p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint));
+            v_payload := v_payload || jsonb_build_object('state', payments.describe_open_case(
+                p_merchant => p_event.merchant, p_case_id => (v_payload ->> 'case_id')::bigint, p_version => ''));
         END IF;
         IF v_payload ->> 'kind' = 'refunded_at_provider' AND v_status = 'paid' THEN
             -- This event announces a case about a refund at the provider. It was created before the refund was stored,

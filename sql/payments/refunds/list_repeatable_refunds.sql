@@ -21,7 +21,8 @@ BEGIN
     THEN
         RETURN;
     ELSIF p_account.has_case AND payments.describe_case_state(
-        p_merchant => p_order.merchant, p_case_id => p_account.case_id) ->> 'action' IS DISTINCT FROM 'refund_again'
+        p_merchant => p_order.merchant, p_case_id => p_account.case_id, p_version => '')
+        ->> 'action' IS DISTINCT FROM 'refund_again'
     THEN
         RETURN;
     ELSIF payments.may_have_lost_repayment(p_charge => p_charge, p_opened_at => p_charge.created_at) THEN
