@@ -63,7 +63,7 @@ BEGIN
 
         IF 'imported' = ANY (v_outcomes) THEN
             -- A row settles only its own payment and the order's. An order that is still uneventful needed neither.
-            IF NOT (payments.find_order(p_merchant => p_merchant, p_order_id => p_order_id)).uneventful THEN
+            IF (payments.find_order(p_merchant => p_merchant, p_order_id => p_order_id)).uneventful IS NOT TRUE THEN
                 PERFORM payments.settle_payments(p_merchant => p_merchant, p_order_id => p_order_id);
             END IF;
             PERFORM payments.derive_imported_order(
