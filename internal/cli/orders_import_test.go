@@ -229,6 +229,24 @@ func TestStoppedImportContinuesAndFinishedOneAsksAgain(t *testing.T) {
 	require.EqualValues(t, samples+orders, s.calls.Load())
 }
 
+// Like a continued import, one in yen checks no samples first, so a second's orders start together.
+func TestImportReadsTheInstallationIDOnce(t *testing.T) {
+	s := prepareImport(t)
+	t.Setenv("PAYONCE_DATABASE_URL", s.db.URL+"&track_functions=pl")
+	var rows string
+	for i := range 40 {
+		rows += fmt.Sprintf("%d,alipay,OLD%03[1]d,5800,JPY,unpaid,\n", i)
+	}
+	countCalls := func(function string) string {
+		return one(t, s.conn, "SELECT coalesce(pg_stat_get_function_calls('payments."+function+"'::regproc), 0)::text")
+	}
+	out, code := s.importRows(rows)
+	require.Zero(t, code, out)
+	// A session reports its statistics when it ends.
+	require.Eventually(t, func() bool { return countCalls("import_order") == "40" }, time.Minute, 50*time.Millisecond)
+	require.Equal(t, "1", countCalls("get_installation"))
+}
+
 func TestUndoImport(t *testing.T) {
 	s := prepareImport(t)
 	row := s.sell("1O01", "alipay", "OLD001")

@@ -29,6 +29,7 @@ const (
 // Service is the part of *payments.Service that an import uses.
 type Service interface {
 	ImportOrder(context.Context, []payments.ImportRequest, payments.ImportOptions) (payments.ImportResult, error)
+	InstallationID(context.Context) (string, error)
 	QueriesPerSecond(provider string) int
 }
 
@@ -63,6 +64,10 @@ type Failure struct {
 func (i Import) Run(ctx context.Context, file *File, report func(Result) error) error {
 	saved := &progress{db: i.DB, merchant: i.Merchant, fileHash: file.hash}
 	if err := saved.readPage(ctx, 0); err != nil {
+		return err
+	}
+	// The service keeps this ID. Otherwise all first orders would read it at once, and could time out for a connection.
+	if _, err := i.Service.InstallationID(ctx); err != nil {
 		return err
 	}
 	if len(saved.ahead) == 0 {
