@@ -92,6 +92,15 @@ func TestTheGoalNeedsBothPaces(t *testing.T) {
 	}
 }
 
+func TestThePagesSayIfTheFloorMissesTheGoal(t *testing.T) {
+	t.Parallel()
+	for floor, isMissed := range map[float64]bool{1.9: false, 2.1: true} {
+		r := makeRun("Chip", 1, "latency", "frameworks")
+		r.putAdded("latency", usageSQL.compare(routeFloor), 1, floor)
+		require.Equal(t, isMissed, strings.Contains(renderRuns(t, r)["README.md"], "even the floor misses it"))
+	}
+}
+
 func TestTheComparisonWithTheTextbookGuardFollowsTheFigures(t *testing.T) {
 	t.Parallel()
 	r, pair := makeRun("Chip", 1, "latency", "frameworks", "distant"), sqlDuels[0]

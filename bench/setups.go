@@ -82,6 +82,12 @@ func (r run) CountGoal(setups []setup) (count goalCount) {
 	return count
 }
 
+// IsFloorAboveGoal reports whether a bare INSERT and UPDATE already add more than the budget.
+func (r run) IsFloorAboveGoal() bool {
+	floor := r.Median(setup{Experiment: "latency", comparison: usageSQL.compare(routeFloor)}, paced)
+	return floor != nil && floor.Value >= budget
+}
+
 // countAdded returns how many more round trips or commits one operation takes than another.
 func (all runs) countAdded(c comparison, column string) *report.Figure {
 	r := all.Newest("distant")
