@@ -108,7 +108,10 @@ func (f *fields) take(name string, need need) (json.RawMessage, bool) {
 	return value, ok
 }
 
-func (f *fields) text(name string, need need) string {
+func (f *fields) text(name string, need need) string { return f.longText(name, need, maxText) }
+
+// longText is text with a limit of its own, in characters.
+func (f *fields) longText(name string, need need, limit int) string {
 	value, ok := f.take(name, need)
 	if !ok {
 		return ""
@@ -118,8 +121,8 @@ func (f *fields) text(name string, need need) string {
 		f.reject(name, "must be a string")
 		return ""
 	}
-	if len([]rune(text)) > maxText {
-		f.reject(name, fmt.Sprintf("must have at most %d characters", maxText))
+	if len([]rune(text)) > limit {
+		f.reject(name, fmt.Sprintf("must have at most %d characters", limit))
 	}
 	if text == "" && need == required {
 		f.reject(name, "must not be empty")

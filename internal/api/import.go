@@ -10,6 +10,9 @@ import (
 	"github.com/payonce/payonce/internal/providers/psp"
 )
 
+// maxRefundsText has room for the most refund IDs of 64 characters, each with a space.
+const maxRefundsText = payments.MaxImportedRefunds * (64 + 1)
+
 var importRejected = httpserver.NewKind(
 	"import_rejected", http.StatusConflict, "The charge cannot be imported", httpserver.RetryChanged)
 
@@ -53,7 +56,7 @@ func readImport(w http.ResponseWriter, r *http.Request) (request payments.Import
 	}
 	request.Provider, request.Number = f.text("provider", required), f.id("number", required)
 	request.Money, request.Status = f.money(), f.text("status", optional)
-	request.Refunds = strings.Fields(f.text("refunds", optional))
+	request.Refunds = strings.Fields(f.longText("refunds", optional, maxRefundsText))
 	f.rejectRest()
 	return request, f.rejected()
 }

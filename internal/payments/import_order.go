@@ -16,8 +16,8 @@ import (
 const importOrderSQL = `SELECT payments.import_order(p_merchant => $1::text, p_order_id => $2::text,
        p_rows => $3::jsonb, p_checkout => nullif($4::interval, '0'), p_dry_run => $5::boolean)`
 
-// importRowTime is what each row adds to the timeout of the one call that stores an order's rows.
-const importRowTime = 250 * time.Millisecond
+// importMovementTime is what each charge, refund and dispute adds to the timeout of the one call that stores an order.
+const importMovementTime = 250 * time.Millisecond
 
 var errSeveralOrders = errors.New("the charges of one import must belong to one order")
 
@@ -85,6 +85,7 @@ func (s *Service) ImportOrder(
 	}
 	var rows []importRow
 	var positions []int
+	var movements int
 	for i, charge := range charges {
 		if charge.Merchant != charges[0].Merchant || charge.OrderID != charges[0].OrderID {
 			return result, errSeveralOrders
@@ -92,6 +93,7 @@ func (s *Service) ImportOrder(
 		row, err := s.queryImport(ctx, charge, installation, options.Retries)
 		if result.Errors[i] = err; err == nil {
 			rows, positions = append(rows, row), append(positions, i)
+			movements += 1 + len(row.Refunds) + len(row.Disputes)
 		}
 	}
 	if len(rows) == 0 || ctx.Err() != nil {
@@ -106,7 +108,7 @@ func (s *Service) ImportOrder(
 		Outcomes []string      `json:"outcomes"`
 		Order    ImportedOrder `json:"order"`
 	}
-	bounded := postgres.NewBounded(s.pool, settleTime).Extend(time.Duration(len(rows)) * importRowTime)
+	bounded := postgres.NewBounded(s.pool, settleTime).Extend(time.Duration(movements) * importMovementTime)
 	err = postgres.SanitizingDB{DB: bounded}.QueryRow(ctx, importOrderSQL,
 		charges[0].Merchant, charges[0].OrderID, string(encoded), s.config.Checkout, options.DryRun).Scan(&stored)
 	if err != nil {

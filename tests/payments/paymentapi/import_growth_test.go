@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -86,6 +87,27 @@ func TestImportOfOneOrderGrowsInStepWithItsPayments(t *testing.T) {
 	t.Logf("10 payments take %d scans, and 60 take %d", few, many)
 	require.Less(t, many, 7*few)
 	require.Greater(t, long, short+5*time.Second, "more rows get a longer timeout")
+}
+
+func TestImportGetsMoreTimeForMoreRefunds(t *testing.T) {
+	t.Parallel()
+	m := newMover(t, "alipay")
+	plain := m.traceDryRun([]payments.ImportRequest{m.paidRow("order1", "OLD1", 5000, 5)})
+	refunds := slices.Repeat([]int64{100}, 20)
+	refunded := m.traceDryRun([]payments.ImportRequest{m.paidRow("order2", "OLD2", 5000, 5, refunds...)})
+	require.Greater(t, refunded.timeout, plain.timeout*3/2)
+}
+
+func TestImportRouteTakesTheLongestListOfRefundIDs(t *testing.T) {
+	t.Parallel()
+	m := newMover(t, "stripe") // Stripe lists its refunds itself, so it need not know these IDs.
+	var ids []string
+	for i := range payments.MaxImportedRefunds {
+		ids = append(ids, fmt.Sprintf("%064d", i))
+	}
+	row := m.paidRow("order1", "OLD1", 5000, 5)
+	m.bring("order1", row.Number, fmt.Sprintf(`,"refunds":%q`, strings.Join(ids, " ")))
+	require.EqualValues(t, len(ids), m.sum("SELECT sum(cardinality(imported_refund_ids)) FROM payments.movements"))
 }
 
 // A row settles only its own payment and the order's, so the planted debt is corrected only at the import's end.
