@@ -184,10 +184,7 @@ func TestFF20_ClientHangsUpWhileTheChargeBegins(t *testing.T) {
 		}
 		gone <- err
 	}()
-	require.Eventually(t, func() bool {
-		const waiting = "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
-		return h.sum(waiting)+h.sum("SELECT count(*) FROM payments.run_on_workers($$"+waiting+"$$) AS n WHERE n <> '0'") > 0
-	}, time.Minute, 5*time.Millisecond)
+	require.Eventually(t, func() bool { return h.countLockWaits() > 0 }, time.Minute, 5*time.Millisecond)
 	hangUp()
 	require.ErrorIs(t, <-gone, context.Canceled)
 	require.NoError(t, tx.Rollback(t.Context()))

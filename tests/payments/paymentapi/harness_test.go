@@ -333,6 +333,13 @@ func (h *harness) sum(sql string, args ...any) int {
 	return n
 }
 
+// countLockWaits counts the sessions that wait for a lock, including those on the workers of Citus.
+func (h *harness) countLockWaits() int {
+	h.t.Helper()
+	const count = "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
+	return h.sum(count) + h.sum("SELECT coalesce(sum(n::int), 0) FROM payments.run_on_workers($1) AS n", count)
+}
+
 // orderStatus is the status of an order as its merchant sees it.
 func (h *harness) orderStatus(orderID string) string {
 	h.t.Helper()

@@ -69,12 +69,18 @@ func postAction(action string) func(mover, string) string {
 }
 
 // callOperator returns an act that calls an operator's function. In the call, $order and $case stand for the order and
-// its case, which the operator has seen before.
+// its case, which the operator has seen before. The call stands alone, or Citus would not send it to a worker.
 func callOperator(call string) func(mover, string) string {
 	return func(m mover, order string) string {
 		id := m.sum("SELECT coalesce(min(case_id), 0) FROM payments.cases WHERE order_id = $1", order)
-		return m.list("SELECT payments." + strings.NewReplacer("$order", "'"+order+"'", "$case", fmt.Sprint(id),
-			"$who", "p_actor => 'ann', p_reason => 'decided'").Replace(call))
+		query := "SELECT payments." + strings.NewReplacer("$order", "'"+order+"'", "$case", fmt.Sprint(id),
+			"$who", "p_actor => 'ann', p_reason => 'decided'").Replace(call)
+		var result any
+		require.NoError(m.t, m.owner.QueryRow(m.t.Context(), query).Scan(&result))
+		if object, ok := result.(map[string]any); ok {
+			result = object["outcome"]
+		}
+		return fmt.Sprint(result)
 	}
 }
 
@@ -93,7 +99,7 @@ var touches = map[string]touch{
 	"refusal": {prepare: importPaid, act: postAction("refuse"), done: "accepted", gone: "order_unknown"},
 	"repayment": {
 		prepare: importPaidTwice, done: "recorded", gone: "order_not_paid",
-		act: callOperator("operator_record_repayment('merchant', $order, 'transfer', 50, $who) ->> 'outcome'"),
+		act: callOperator("operator_record_repayment('merchant', $order, 'transfer', 50, $who)"),
 	},
 	"write-off": {
 		prepare: importPaidTwice, act: callOperator("operator_resolve_case($case, $who)"), done: "resolved", gone: "gone",
@@ -166,12 +172,10 @@ func (m mover) runQueued(order string, calls ...func()) {
 	_, err = lock.Exec(m.t.Context(),
 		"SELECT FROM payments.orders WHERE merchant = 'merchant' AND order_id = $1 FOR UPDATE", order)
 	require.NoError(m.t, err)
-	const countWaiting = `SELECT count(*) FROM pg_stat_activity
-		WHERE datname = current_database() AND wait_event_type = 'Lock'`
 	for i, call := range calls {
 		group.Go(call)
 		// On a slow machine, a call may give up its place. The lock is freed before the undo would give up too.
-		for end := time.Now().Add(500 * time.Millisecond); m.sum(countWaiting) <= i && time.Now().Before(end); {
+		for end := time.Now().Add(500 * time.Millisecond); m.countLockWaits() <= i && time.Now().Before(end); {
 			time.Sleep(time.Millisecond)
 		}
 	}
