@@ -144,7 +144,8 @@ func TestARefusedFormOfTheBooksKeepsItsFields(t *testing.T) {
 	}
 
 	require.Contains(t, day.text(), "Resolve the cases")
-	h.exec("SELECT payments.operator_resolve_case(" + h.one("SELECT case_id::text FROM payments.cases") + ", 'ann', 'not ours')")
+	id := h.one("SELECT case_id::text FROM payments.cases")
+	h.exec("SELECT payments.operator_resolve_case(" + id + ", 'ann', 'not ours')")
 	text := ann.get(novemberPage).text()
 	require.Contains(t, text, "Differences")
 	require.NotContains(t, text, "Resolve the cases")
