@@ -110,7 +110,7 @@ func (w *keyWalk) renew(ctx context.Context) error {
 
 func (w *keyWalk) end(ctx context.Context) error {
 	a, e := chooseRecent(w, w.attempts), choose(w,
-		ending{"by_status", 201, "open"}, ending{"by_status", 409, "ended"}, ending{"by_status", 429, "ended"},
+		ending{"by_status", 201, "open"}, ending{"by_status", 409, "ended"}, ending{"by_status", 307, "ended"},
 		ending{"by_status", 500, "ended"}, ending{"no_effect", 503, "ended"}, ending{"unknown", 500, "ended"})
 	w.record("end", a.epoch, e)
 	w.model.end(a.epoch, a.recovers, e)
