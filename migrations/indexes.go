@@ -36,7 +36,7 @@ const missingIndexes = `SELECT s.statement
            ('cases_opened', 'cases (opened_at) WHERE isfinite(opened_at)'),
            ('cases_listed', 'cases (num_nulls(resolved_at), merchant COLLATE "POSIX", opened_at, case_id)'),
            ('cases_listed_kind', 'cases
-             (num_nulls(resolved_at), merchant COLLATE "POSIX", kind COLLATE "POSIX", opened_at, case_id)')
+             (num_nonnulls(resolved_at), merchant COLLATE "POSIX", kind COLLATE "POSIX", opened_at, case_id)')
        ) AS w (name, definition),
        LATERAL (SELECT pg_catalog.bool_and(x.indisvalid) AS valid FROM pg_catalog.pg_index AS x
                  WHERE x.indexrelid = pg_catalog.to_regclass('payments.' || w.name)) AS i,

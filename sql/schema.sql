@@ -223,7 +223,7 @@ CREATE TABLE payments.cases (
 );
 CREATE INDEX cases_kind ON payments.cases USING btree (kind COLLATE "POSIX", resolved_at);
 CREATE INDEX cases_listed ON payments.cases USING btree (num_nulls(resolved_at), merchant COLLATE "POSIX", opened_at, case_id);
-CREATE INDEX cases_listed_kind ON payments.cases USING btree (num_nulls(resolved_at), merchant COLLATE "POSIX", kind COLLATE "POSIX", opened_at, case_id);
+CREATE INDEX cases_listed_kind ON payments.cases USING btree (num_nonnulls(resolved_at), merchant COLLATE "POSIX", kind COLLATE "POSIX", opened_at, case_id);
 -- For the collation, see orders_created.
 CREATE INDEX cases_merchant ON payments.cases USING btree (merchant COLLATE "POSIX", resolved_at);
 CREATE INDEX cases_opened ON payments.cases USING btree (opened_at) WHERE isfinite(opened_at);

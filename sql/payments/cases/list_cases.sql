@@ -2,8 +2,9 @@
 -- filed under no merchant, so nobody gets it here, not even a merchant who later creates an order with that ID.
 --
 -- Plans: the indexes cases_listed and cases_listed_kind keep the open and the resolved cases apart, and a page merges
--- the two. The arguments are constants in a custom plan, so only the conditions of the given filters remain. An
--- order's few cases are found through cases_order, so their other conditions are written to fit no index.
+-- the two. Each index does so with its own expression, so that a query fits only one of them, whatever the statistics.
+-- The arguments are constants in a custom plan, so only the conditions of the given filters remain. An order's few
+-- cases are found through cases_order, so their other conditions are written to fit no index.
 CREATE OR REPLACE FUNCTION payments.list_cases(
     p_merchant  text,
     p_status    text,
@@ -48,14 +49,16 @@ BEGIN
         SELECT * FROM (
             (SELECT * FROM matching AS c
               WHERE p_status IS DISTINCT FROM 'resolved'
-                AND CASE WHEN p_order_id IS NULL THEN num_nulls(c.resolved_at) = 1
-                         ELSE (c.resolved_at IS NULL) IS TRUE END
+                AND CASE WHEN p_order_id IS NOT NULL THEN (c.resolved_at IS NULL) IS TRUE
+                         WHEN p_kind IS NULL THEN num_nulls(c.resolved_at) = 1
+                         ELSE num_nonnulls(c.resolved_at) = 0 END
               ORDER BY c.opened_at DESC, c.case_id DESC LIMIT p_limit)
             UNION ALL
             (SELECT * FROM matching AS c
               WHERE p_status IS DISTINCT FROM 'open'
-                AND CASE WHEN p_order_id IS NULL THEN num_nulls(c.resolved_at) = 0
-                         ELSE (c.resolved_at IS NULL) IS FALSE END
+                AND CASE WHEN p_order_id IS NOT NULL THEN (c.resolved_at IS NULL) IS FALSE
+                         WHEN p_kind IS NULL THEN num_nulls(c.resolved_at) = 0
+                         ELSE num_nonnulls(c.resolved_at) = 1 END
               ORDER BY c.opened_at DESC, c.case_id DESC LIMIT p_limit)) AS c
          ORDER BY c.opened_at DESC, c.case_id DESC LIMIT p_limit
     LOOP

@@ -9,7 +9,8 @@ SET search_path = pg_catalog, pg_temp
 AS $function$
 BEGIN
     RETURN (SELECT date_trunc('second', m.created_at) FROM payments.movements AS m
-             WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'dispute'
+             WHERE (m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
+               AND m.kind COLLATE "C" = 'dispute'
                AND m.created_at >= coalesce(p_from, '-infinity') + interval '1 second'
                AND m.created_at < coalesce(p_until, 'infinity') - interval '1 second'
              ORDER BY m.created_at DESC OFFSET 1000 LIMIT 1);

@@ -26,7 +26,8 @@ BEGIN
               FROM payments.movements AS m
              WHERE CASE WHEN p_order_ids IS NOT NULL
                         THEN m.order_id = ANY (p_order_ids) AND (m.kind IN ('dispute', 'provisional_dispute')) IS TRUE
-                        ELSE m.kind <> 'charge' AND m.kind COLLATE "C" IN ('dispute', 'provisional_dispute')
+                        ELSE (m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
+                             AND m.kind COLLATE "C" IN ('dispute', 'provisional_dispute')
                              AND m.created_at >= coalesce(p_since, '-infinity') END) AS d (merchant, order_id, charge_id, rank)
      ORDER BY d.merchant, d.order_id, d.charge_id, d.rank;
 END;

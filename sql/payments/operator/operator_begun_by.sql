@@ -50,7 +50,8 @@ BEGIN
         UNION ALL
         (SELECT m.movement_id, m.merchant, m.idempotency_key
            FROM payments.movements AS m
-          WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'refund' -- matches the index movements_apart, to avoid sorting every refund
+          WHERE (m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
+            AND m.kind COLLATE "C" = 'refund' -- matches the index movements_apart, to avoid sorting every refund
           ORDER BY m.created_at DESC
           LIMIT c_newest)
     )

@@ -15,7 +15,8 @@ BEGIN
     SELECT (SELECT coalesce(c.number, c.reported_number, c.order_id)::text FROM payments.movements AS c
              WHERE c.merchant = d.merchant AND c.movement_id = d.of_id), d.trade_no::text
       FROM payments.movements AS d
-     WHERE d.kind <> 'charge' AND d.kind COLLATE "C" = 'dispute' AND d.created_at >= v_since
+     WHERE (d.kind <> 'charge' OR d.failure_kind IS NOT NULL)
+       AND d.kind COLLATE "C" = 'dispute' AND d.created_at >= v_since
        AND (d.status = 'pending' AND d.account = p_account AND d.provider = p_provider) IS TRUE
      ORDER BY d.created_at;
 END;

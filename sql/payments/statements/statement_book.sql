@@ -36,7 +36,8 @@ BEGIN
 
     FOR v_row IN
         SELECT * FROM payments.movements AS m
-         WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = ANY (c_kinds)
+         WHERE (m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
+           AND m.kind COLLATE "C" = ANY (c_kinds)
            AND (m.provider = p_provider AND m.account = p_account) IS TRUE
     LOOP
         CONTINUE WHEN v_wanted -> v_row.movement_id = jsonb_build_array(
@@ -50,7 +51,8 @@ BEGIN
 
     SELECT jsonb_object_agg(m.movement_id, true) INTO v_kept
       FROM payments.movements AS m
-     WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = ANY (c_kinds)
+     WHERE (m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
+       AND m.kind COLLATE "C" = ANY (c_kinds)
        AND (m.provider = p_provider AND m.account = p_account) IS TRUE;
     FOREACH v_line IN ARRAY coalesce(v_lines, ARRAY[]::payments.statement_lines[]) LOOP
         CONTINUE WHEN v_kept ? payments.derive_provisional_id(

@@ -33,7 +33,8 @@ BEGIN
         SELECT m.provider, m.order_id, coalesce(m.retry_of, m.movement_id) AS refund_id, m.trade_no, m.currency, m.amount::bigint AS amount,
                m.account, m.merchant, m.status, m.created_at, m.updated_at
           FROM payments.movements AS m
-         WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'refund' AND m.origin = 'manual' AND m.account = coalesce(p_account, m.account)
+         WHERE (m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
+           AND m.kind COLLATE "C" = 'refund' AND m.origin = 'manual' AND m.account = coalesce(p_account, m.account)
     )
     SELECT (e.at AT TIME ZONE z.zone)::date, r.provider, e.at, e.kind, r.order_id, r.refund_id, r.trade_no, r.currency, e.amount, r.account, r.merchant
       FROM recorded AS r

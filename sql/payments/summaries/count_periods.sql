@@ -31,7 +31,8 @@ BEGIN
             SELECT m.merchant, date_bin(interval '15 minutes', m.created_at, timestamptz '2000-01-01 00:00+00'), m.kind, m.provider,
                    m.currency, m.status::text, NULL::text, count(*), sum(m.amount)
               FROM payments.movements AS m
-             WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'refund' AND m.created_at >= p_from AND m.created_at < p_until
+             WHERE (m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
+               AND m.kind COLLATE "C" = 'refund' AND m.created_at >= p_from AND m.created_at < p_until
                AND (m.origin = 'client' OR (SELECT c.held IS NULL FROM payments.movements AS c
                                              WHERE c.merchant = m.merchant AND c.movement_id = m.of_id))
              GROUP BY 1, 2, 3, 4, 5, 6) AS s;

@@ -38,7 +38,8 @@ BEGIN
               ORDER BY o.created_at OFFSET p_batch LIMIT 1)
             UNION ALL
             (SELECT m.created_at FROM payments.movements AS m
-              WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'refund' AND m.created_at >= p_from AND m.created_at < v_until
+              WHERE (m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
+                AND m.kind COLLATE "C" = 'refund' AND m.created_at >= p_from AND m.created_at < v_until
               ORDER BY m.created_at OFFSET p_batch LIMIT 1)) AS b (at);
     v_last := payments.charge_id_at(p_at => v_until);
 
@@ -51,7 +52,8 @@ BEGIN
             UNION ALL
             SELECT m.merchant, m.order_id, m.created_at, m.metadata
               FROM payments.movements AS m
-             WHERE m.kind <> 'charge' AND m.kind COLLATE "C" = 'refund' AND m.created_at >= p_from AND m.created_at < v_until) AS s;
+             WHERE (m.kind <> 'charge' OR m.failure_kind IS NOT NULL)
+               AND m.kind COLLATE "C" = 'refund' AND m.created_at >= p_from AND m.created_at < v_until) AS s;
     RETURN jsonb_build_object('until', v_until, 'rows', coalesce(v_rows, '[]'));
 END;
 $function$;
